@@ -101,7 +101,8 @@ export function failureOf(error, hasReturned) {
   const chain = chainOf(error);
   const { reason = "step_failed", code, status } = chain.find((cause) => typeof cause.reason === "string") ?? {};
   const isRefusal = error instanceof Reflect.get(globalThis, "Refusal");
-  const isReused = reason === "request_id_reused";
+  // The journal of a function that the step has called can refuse a retry too.
+  const isReused = reason === "request_id_reused" || (reason === "unsafe_retry" && chain.some((cause) => cause.outcome === "unknown"));
   const failure = {
     message: textOf(error),
     reason: textOf(reason),

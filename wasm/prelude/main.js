@@ -36,6 +36,8 @@ export { describe };
 
 /** The bits of the character with which the head of an invocation begins. `head_of` in the host sets them. */
 const [HAS_REQUEST, HAS_VISITOR, HAS_MORE, IS_EARLY, HAS_ENV, IS_TESTED] = [1, 2, 4, 8, 16, 32];
+/** A call of this name tells the host to empty the journal if the attempt fails. */
+const RETRY_AFRESH = "commons:afresh";
 
 // Making an object is slow in the engine, so those that every call needs are part of the snapshot.
 /** @type {Head} */
@@ -178,10 +180,12 @@ async function invoke(entrypoint, flags, body) {
     isCall = (flags & HAS_REQUEST) !== 0;
     if (entrypoint === ENDPOINTS_ENTRYPOINT) {
       if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
+      if (module.exports?.retry === "afresh") await call(RETRY_AFRESH, "");
       return void (response = await answerEndpoint(module.exports, decode(body)));
     }
     const handler = findHandler(module.exports, entrypoint);
     if (!(flags & HAS_REQUEST)) return answer(null);
+    if (module.exports.retry === "afresh" || handler.retry === "afresh") await call(RETRY_AFRESH, "");
     if (typeof handler.fetch !== "function") return await invokePlain(handler, body);
     const content = visitor?.has_more ? requestBody(body, requestHeaders()) : body.byteLength ? body : null;
     received = receivedRequest(head, content);

@@ -278,13 +278,14 @@ class Replay {
     if (this.history.asked.has(`step/${name}`)) {
       throw new Error(`duplicate step name "${name}": each step of a run needs its own name, so number those in a loop`);
     }
-    const names = ["once", "retries", "backoff", "timeout", "large", "cancellable"];
-    const { once = false, retries = once ? 0 : 5, backoff = 1, timeout, large, cancellable } = known(options, names, what);
+    const names = ["once", "retries", "backoff", "timeout", "large", "cancellable", "retry"];
+    const { once = false, retries = once ? 0 : 5, backoff = 1, timeout, large, cancellable, retry } = known(options, names, what);
+    if (![undefined, "resume", "afresh"].includes(retry)) throw new TypeError(`${what}: retry is "resume" or "afresh"`);
     if (!Number.isInteger(retries) || retries < 0 || retries > (once ? 0 : RETRIES_MAX)) {
       throw new RangeError(`${what}: retries is 0 to ${RETRIES_MAX}, and a step with once has none`);
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
-    Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large) });
+    Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large), afresh: retry === "afresh" });
     Object.assign(policy, { outlasts_outages: rules().outlastsOutages && !once && Reflect.get(options, "retries") === undefined });
     this.#steps.set(name, { work, once: policy.once, large: Boolean(large) });
     this.#latest.push(name);

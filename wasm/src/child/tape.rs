@@ -18,6 +18,8 @@ const READINGS_MAX: usize = 4096;
 const BYTES_MAX: usize = 4 << 20;
 const READING_BYTES: usize = 14;
 const TURN_BYTES: usize = 64;
+/// The least difference between a replayed time and the next real one that is reported.
+const JUMP_MIN: Duration = Duration::from_secs(1);
 
 pub type Key = u64;
 
@@ -56,6 +58,10 @@ pub struct Tape {
     occurrences: BTreeMap<Key, u32>,
     /// How far the replayed elapsed time is ahead of the real one. The guest's clock must not go back after a replay.
     lead: Duration,
+    /// The last reading of the wall clock, if it was replayed.
+    replayed_time: Option<Duration>,
+    /// The most that the guest has seen its wall clock advance where a replay ended.
+    jump: Duration,
 }
 
 impl Tape {
@@ -114,8 +120,13 @@ impl Tape {
             }
             if is_elapsed {
                 self.lead = self.lead.max(Duration::from_nanos(nanos).saturating_sub(real));
+            } else {
+                self.replayed_time = Some(Duration::from_nanos(nanos));
             }
             return Duration::from_nanos(nanos);
+        }
+        if let Some(replayed) = self.replayed_time.take_if(|_| !is_elapsed) {
+            self.jump = self.jump.max(real.saturating_sub(replayed));
         }
         let time = if is_elapsed { real + self.lead } else { real };
         self.record(|turn| {
@@ -129,6 +140,14 @@ impl Tape {
             (readings.len() - before) * READING_BYTES
         });
         time
+    }
+
+    /// Returns a warning if the guest has read its wall clock both during a replay and after it.
+    pub fn warning(&self) -> Option<String> {
+        let advice = "A loop with a time budget may have ended early. Measure such a budget with performance.now()";
+        let seconds = self.jump.as_secs();
+        (self.jump >= JUMP_MIN)
+            .then(|| format!("Date.now() jumped by {seconds} s where the replay of an earlier attempt ended. {advice}"))
     }
 
     /// Fills `bytes` from the turn's seed, which `draw` supplies unless it is recorded. The generator is SHA-256 in
@@ -204,6 +223,18 @@ mod tests {
         tape.begin_turn(key, has_failed, false);
         tape.fill(&mut random, |seed| seed.fill(now));
         (tape.read(Clock::Wall, real).as_secs(), tape.read(Clock::Elapsed, real).as_secs(), random)
+    }
+
+    #[test]
+    fn reading_the_clock_on_both_sides_of_a_jump_gives_a_warning() {
+        let mut first = Tape::new(Replay::default());
+        turn(&mut first, "a", false, 1);
+        turn(&mut first, "b", false, 5);
+        let mut retry = Tape::new(Replay::default().tape(first.take().into_iter().collect()));
+        turn(&mut retry, "a", false, 10);
+        assert_eq!((first.warning(), retry.warning()), (None, None));
+        turn(&mut retry, "c", false, 10);
+        assert!(retry.warning().unwrap().starts_with("Date.now() jumped by 9 s"));
     }
 
     #[test]

@@ -149,7 +149,9 @@ impl Worker {
                 Err(_) => Err(Failure::Crashed("the engine panicked during this call".into())),
             };
             lock(&worker.requests).remove(&id);
-            link.send(&FromWorker::Done { id, report: Report { result, logs: log.take() } });
+            let mut logs = log.take();
+            logs.extend(link.tape().and_then(|tape| tape.warning()).map(|warning| ("warn".into(), warning)));
+            link.send(&FromWorker::Done { id, report: Report { result, logs } });
         });
     }
 

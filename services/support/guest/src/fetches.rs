@@ -5,8 +5,8 @@
 use crate::effects::{Effects, Stop};
 use crate::engine::{StreamCall, StreamReply};
 use crate::http::HttpRequest;
-use crate::journal::entry::{Digest, Entry, Observed, Source, digest, reply_bytes};
-use crate::journal::pass::OBSERVED_BYTES_MAX;
+use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, digest, reply_bytes};
+use crate::journal::pass::{OBSERVED_BYTES_MAX, Progress};
 use crate::outbound::Connections;
 use crate::secrets::Secrets;
 use crate::streams::{Reply, Streams, closed};
@@ -16,11 +16,16 @@ use sdk::Result;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+const REPEATED: &str = "the retry has sent a request again, such as a POST, that a server had already accepted. Send that \
+    server an idempotency key, or make the request in a step of its own";
+
 /// The fetches of one run.
 #[derive(Default)]
 pub struct Fetches {
     /// The responses whose bodies have not ended, by stream.
     bodies: Mutex<BTreeMap<u32, Body>>,
+    /// The requests that have been sent, by stream.
+    sent: Mutex<BTreeMap<u32, RequestKey>>,
     secrets: Mutex<Secrets>,
     pub connections: Connections,
 }
@@ -56,11 +61,20 @@ impl Fetches {
             self.lock().insert(stream, Body::Replaying(recorded.pieces.into_iter()));
             return Ok(self.replay(stream).expect("the response has just been inserted"));
         }
+        if effects.lock().pass.replays_timeout(fetch.request) {
+            return Ok(std::future::pending().boxed());
+        }
         let may_send = effects.lock().pass.begin_fetch(fetch.request, fetch.source);
         if !may_send {
             return Ok(effects.stop(Stop::Diverged));
         }
-        Ok(send()?.inspect(move |head| self.record(effects, stream, fetch, 0, head)).boxed())
+        let sending = send()?;
+        if effects.lock().pass.repeats_accepted_fetch(fetch.source) {
+            effects.warn(REPEATED.into());
+        }
+        effects.lock().pass.open_fetches.insert(fetch.request, Progress::Waiting);
+        self.sent().insert(stream, fetch.request);
+        Ok(sending.inspect(move |head| self.record(effects, stream, fetch, 0, head)).boxed())
     }
 
     /// Starts an operation on an open stream.
@@ -75,6 +89,12 @@ impl Fetches {
             && let Some((fetch, _)) = self.take(stream)
         {
             effects.lock().pass.observe(fetch);
+        }
+        if call == StreamCall::Close
+            && let Some(request) = self.sent().remove(&stream)
+            && let Some(progress @ Progress::Waiting) = effects.lock().pass.open_fetches.get_mut(&request)
+        {
+            *progress = Progress::GivenUp;
         }
         if call != StreamCall::Read {
             return streams.operate(stream, call);
@@ -105,6 +125,7 @@ impl Fetches {
         if fetch.source == Source::UnsafeFetch && fetch.pieces.is_empty() {
             effects.lock().pass.has_accepted_fetch |= piece.as_ref().is_ok_and(|head| head.response.status < 400);
         }
+        effects.lock().pass.open_fetches.insert(fetch.request, Progress::Receiving);
         let bytes = bytes + reply_bytes(piece);
         if bytes > OBSERVED_BYTES_MAX {
             return effects.lock().pass.add(Entry::Incomplete);
@@ -113,11 +134,19 @@ impl Fetches {
         let has_more = piece.as_ref().is_ok_and(|piece| piece.has_more);
         fetch.pieces.push(piece.clone());
         if has_more {
+            // The code may answer the status with a payment, and never read the body.
+            if fetch.pieces.len() == 1 && fetch.has_failed() && effects.lock().pass.protects_payments() {
+                effects.lock().pass.observe(fetch.clone());
+            }
             effects.lock().pass.add(Entry::Tape(Default::default()));
             self.lock().insert(stream, Body::Recording(fetch, bytes));
         } else {
             effects.lock().pass.observe(fetch);
         }
+    }
+
+    fn sent(&self) -> MutexGuard<'_, BTreeMap<u32, RequestKey>> {
+        self.sent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u32, Body>> {

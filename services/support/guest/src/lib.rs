@@ -43,6 +43,8 @@ pub mod replies;
 mod resources;
 #[doc(hidden)]
 pub mod retries;
+#[cfg(test)]
+mod retry_tests;
 mod returned;
 pub mod run;
 mod running;

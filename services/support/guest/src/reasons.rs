@@ -42,6 +42,15 @@ pub const ENGINE_DOWN: Reason = Reason::unavailable("engine_down");
 #[doc(hidden)]
 pub const STEP_NOT_REACHED: Reason = Reason::unavailable("step_not_reached");
 
+/// Another attempt could overwrite a later edit, repeat a payment or deliver after a refund.
+#[doc(hidden)]
+pub const UNSAFE_RETRY: Reason = Reason::conflict("unsafe_retry");
+
+/// The outcome is unknown, so that calling code does not take it for a refusal and repeat it under a new request id.
+pub(crate) fn unsafe_retry(detail: String) -> Error {
+    UNSAFE_RETRY.refuse(detail).with_outcome(Outcome::Unknown)
+}
+
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Error {
         match failure {

@@ -8,7 +8,7 @@ pub use crate::visitors::is_unguessable;
 
 use crate::announcement::Announcement;
 use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_id};
-use crate::effects::{Effects, OlderAttempts, Policy, Success, has_run, not_stored};
+use crate::effects::{Effects, OlderAttempts, Policy, StepOptions, Success, has_run, not_stored};
 use crate::endpoint::Contract;
 use crate::gateway::{Context, Invoker};
 use crate::http::{HttpResponse, Serve};
@@ -58,6 +58,14 @@ wire::api_types! {
         pub is_retry: bool,
         /// The refusals that were counted before format 6. See [`Effects::after_refusals`].
         pub refusals: BTreeMap<String, u32>,
+        /// The edition of the run, or 0 for the default.
+        pub edition: i32,
+        /// Whether the step has `retry: "afresh"`.
+        pub is_afresh: bool,
+        /// The number of an operator's request to empty the journal, or 0. Each request takes effect once.
+        pub empty_for: u32,
+        /// Whether that request applies even if it can repeat a payment.
+        pub is_forced: bool,
     }
 }
 
@@ -92,7 +100,7 @@ impl Effects {
     /// Returns whether the attempt's last pass has made other writes than an earlier attempt.
     #[doc(hidden)]
     pub fn has_diverged(&self) -> bool {
-        self.is_misled() || self.lock().pass.missing().is_some()
+        self.is_misled() || self.lock().pass.missing().is_some() || self.lock().pass.bypassed_payment().is_some()
     }
 }
 
@@ -187,7 +195,9 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Like [`Retriable::for_trigger`], but stores no response. `has_failed` tells whether one reports a failure.
     pub fn for_step(self, step: Step, has_failed: fn(&HttpResponse) -> bool) -> Self {
         let (runs_once, success) = (step.once, Success::Nothing(has_failed));
-        let policy = Policy { renews: true, can_wait: !runs_once, runs_once, success, ..self.policy };
+        let Step { edition, is_afresh, empty_for, is_forced, .. } = step;
+        let options = Some(StepOptions { edition, is_afresh, empty_for, is_forced });
+        let policy = Policy { renews: true, can_wait: !runs_once, runs_once, success, step: options, ..self.policy };
         Retriable { entity: self.entity.filter(|_| self.cx.is_active(Format::V6)), policy, step, ..self }
     }
 
@@ -318,7 +328,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             caller.id.clone_from(id);
         }
         let (policy, contract) = (self.policy, self.contract.clone());
-        Arc::new(Effects { policy, store, caller, older, announcement, contract, state: Default::default() })
+        Arc::new(Effects { policy, store, caller, older, announcement, contract, ..Effects::default() })
     }
 
     async fn run_in_format_5<F: Future<Output = Result<HttpResponse>>>(

@@ -1,5 +1,6 @@
 //! Which failures of steps and triggers are worth another attempt.
 
+use crate::reasons::UNSAFE_RETRY;
 use sdk::Error;
 use wire::Outcome;
 use wire::error::reasons::ID_REUSED;
@@ -11,5 +12,5 @@ pub fn is_refusal(status: u16) -> bool {
 
 /// Returns whether the journal has stopped an attempt, and would stop a later one after the same requests.
 pub fn is_final(error: &Error) -> bool {
-    error.is(&ID_REUSED) && error.outcome == Outcome::Unknown
+    (error.is(&ID_REUSED) || error.is(&UNSAFE_RETRY)) && error.outcome == Outcome::Unknown
 }

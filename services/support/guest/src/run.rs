@@ -9,7 +9,7 @@ use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
-use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
+use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP, UNSAFE_RETRY};
 use crate::released_text;
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
@@ -94,6 +94,7 @@ impl<'code> Guest<'code> {
         let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
         let result =
             trace::within(inside, pin!(self.attempt(cx, context, request, effects, visitor, &mut logged))).await;
+        let result = effects.conclude(result, &mut logged);
         if has_weak_key && !effects.writes().is_empty() {
             logged.extend(visitors::warn_of_key(cx, &self.label).map(|warning| ("warn".into(), warning)));
         }
@@ -147,9 +148,9 @@ impl<'code> Guest<'code> {
         let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
         loop {
             let host = host();
-            // Gate: labels in journals.
+            // Gate: labels, editions, branches and emptying in journals.
             if cx.is_active(sdk::Format::V7) {
-                effects.lock().pass.set_label(host.id_label());
+                effects.prepare(host.id_label(), self.settings.edition)?;
             }
             let ended = match self.pass(&host, request.clone(), logged).await {
                 // The engine did not take the pass, so the result of an earlier one stands.
@@ -160,7 +161,8 @@ impl<'code> Guest<'code> {
                     let has_called = host.counts().total > 0;
                     let (is_whole, streamed) =
                         (visitor.is_none_or(Visitor::is_whole), visitor.and_then(Visitor::take_streamed));
-                    effects.end(result, Ending { is_whole, streamed, has_called }).await
+                    let is_held = host.counts().held.is_some();
+                    effects.end(result, Ending { is_whole, streamed, has_called, is_held }).await
                 }
                 Err(stop) => Err(stop),
             };
@@ -172,7 +174,7 @@ impl<'code> Guest<'code> {
             }
             match (ended, replayed.take()) {
                 (Ok(result), _) if !effects.has_failed(&result) => {
-                    logged.extend(effects.warn_of_skipped_writes().map(|warning| ("warn".into(), warning)));
+                    effects.warn_of_skipped_writes();
                     return result;
                 }
                 (Ok(result), _) => {
@@ -207,9 +209,11 @@ impl<'code> Guest<'code> {
                 (Err(Stop::Diverged), Some((result, true))) => return result,
                 // A step reports its failure in a response, which would hide that a request may have taken effect.
                 (Err(Stop::Diverged), Some((Ok(_), false))) if has_sent && effects.is_step() => {
+                    effects.note_stuck();
                     return Err(effects.error_of(Stop::Diverged));
                 }
                 (Err(Stop::Diverged), Some((result, false))) => {
+                    effects.note_stuck();
                     let result = result.map_err(|error| error.with_outcome(Outcome::Unknown));
                     return explained(result, effects.error_of(Stop::Diverged).detail, logged);
                 }
@@ -329,6 +333,9 @@ fn explained(mut result: Result<HttpResponse>, explanation: String, logged: &mut
 pub fn hide_details(error: Error, detail: &str) -> Error {
     if error.is(&MIGRATING) {
         return Error { detail: "a migration is changing data that this call needs: try again later".into(), ..error };
+    }
+    if error.is(&UNSAFE_RETRY) {
+        return Error { detail: detail.into(), ..error };
     }
     let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
     if is_private { FAILED.because(detail).with_outcome(error.outcome) } else { error }

@@ -32,7 +32,7 @@ endpoints! { wallet [BuiltIn, InPackages]:
     Command Authorize(AuthorizeRequest) -> AuthorizeResponse, key id or "default";
     [Grantable, SpendsMoney, NeverEmpty("id"), NeverEmpty("amount")]
     Command Capture(CaptureRequest) -> CaptureResponse, key id or "default";
-    [Grantable, NeverEmpty("id")] Command Void(VoidRequest) -> VoidResponse, key id or "default";
+    [Grantable, SpendsMoney, NeverEmpty("id")] Command Void(VoidRequest) -> VoidResponse, key id or "default";
     [Grantable, NeverEmpty("id")] Query Holds(HoldsRequest) -> HoldsResponse, key id or "default";
     [Grantable, NeverEmpty("id")] Query Statement(StatementRequest) -> StatementResponse, key id or "default";
     internal Command Accept(AcceptRequest) -> AcceptResponse, key to_id;

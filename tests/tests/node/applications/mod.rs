@@ -80,6 +80,12 @@ fn cancellations_waits_and_unawaited_steps_follow_their_rules() -> Result<()> {
 }
 
 #[test]
+fn retries_keep_later_edits_and_refunds() -> Result<()> {
+    // The first seed injects no faults of its own.
+    check_passes(&path("tests/tests/node/applications/retries"), 1)
+}
+
+#[test]
 fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
     check_passes(&path("tests/tests/node/applications/timing"), 2)
 }

@@ -34,7 +34,9 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             journal.state.parent = args.parent;
             if journal.state.status != Status::Failed {
                 journal.tell_parent();
-            } else if let Err(error) = journal.retry(args.child.force, &Remedies::default(), context) {
+            } else if let Err(error) =
+                journal.retry(args.child.force, &Remedies::default().afresh(args.child.afresh), context)
+            {
                 return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
             }
         }

@@ -151,6 +151,9 @@ pub struct Child {
     pub(super) has_run: bool,
     /// Whether the parent's last retry was forced.
     pub force: bool,
+    /// Whether that retry had `afresh`. It is written from format 7 on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub afresh: bool,
 }
 
 /// The row of a parent that a child belongs to.
@@ -254,6 +257,8 @@ pub struct Details {
     /// Until when the step can be repeated, if its request ids have been extended. It is written from format 7 on.
     #[serde(skip_serializing_if = "is_default")]
     pub repeatable_until: Option<Time>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub retries: super::step_retries::Retries,
 }
 
 /// What a node remembers about a row to save work. It is not stored, and comparisons ignore it.
@@ -292,6 +297,9 @@ pub struct Policy {
     /// Whether `retries` limits only refusals, and other failures are retried for a day.
     #[serde(skip_serializing_if = "is_default")]
     pub outlasts_outages: bool,
+    /// Whether a failed attempt empties the step's journal.
+    #[serde(skip_serializing_if = "is_default")]
+    pub afresh: bool,
 }
 
 /// Why an attempt failed.

@@ -35,6 +35,7 @@ mod retry;
 mod signals;
 mod status;
 pub mod step;
+mod step_retries;
 pub mod turn;
 mod unawaited;
 mod versions;

@@ -28,12 +28,20 @@ impl Journal {
             let is_cancelled = step.is_cancelled(&self.state) || self.state.is_cleaning_up() && !step.is_protected;
             step.kind.has_effects() && step.has_failed() && !is_cancelled
         };
+        // New code may resume the journal that a payment has kept from being emptied.
+        let runs_afresh = |step: &StoredStep| {
+            remedies.afresh || step.policy.afresh && step.details.retries.has_paid && (force || is_same_code)
+        };
         let mut repeated = vec![];
         for (key, step) in self.steps.iter().filter(|(_, step)| can_repeat(step)) {
             let (is_cause, is_handled) = (step.name == self.state.failed_step, self.has_reacted_to(step));
             let risks = [
                 (is_handled, "later steps have reacted to its failure"),
                 (step.policy.once, "it may run only once"),
+                (
+                    runs_afresh(step) && step.details.retries.has_paid,
+                    "if it runs afresh, it may pay again or deliver after a refund, so that needs force",
+                ),
                 (
                     step.kind == Kind::Step && step.is_too_old(now),
                     "its calls are too old to be recognised, and would take effect again",
@@ -54,6 +62,10 @@ impl Journal {
             step.started = step.started.filter(|_| !step.is_too_old(now));
             (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);
             (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
+            step.child.afresh = remedies.afresh && step.kind == Kind::Child;
+            let empties_journal = step.kind == Kind::Step && runs_afresh(step);
+            step.details.retries.empty_for = if empties_journal { self.state.attempts } else { 0 };
+            step.details.retries.is_forced = empties_journal && force;
         }
         let state = &mut self.state;
         (state.status, state.expires, state.crashes) = (Status::Running, None, 0);

@@ -7,7 +7,7 @@ use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, 
 use super::journal::{KEPT_BY_DEFAULT, REPEATABLE_FOR};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::WOULD_REPEAT;
-use super::{cache, closed_tables, concurrency, restored, results, versions};
+use super::{cache, closed_tables, concurrency, restored, results, versions, warnings};
 use crate::api::runs::*;
 use crate::api::steps::StoreResultRequest;
 use crate::api::*;
@@ -162,6 +162,11 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     if report.error.is_some() || report.is_missed && req.number > 1 {
         output.details.repeatable_until = retain(cx, &journal, step, &req).await;
     }
+    // Gate: what the journal of a step reports to its row.
+    if cx.is_active(Format::V7) {
+        output.details.retries.has_paid = report.error.is_some() && output.effects.has_paid();
+        output.details.retries.warning = warnings::shortened(output.effects.warnings().join(". "));
+    }
     // The details are not a field of `Report`, because `run_once` stores that in a binary encoding which cannot grow.
     let mut reported = json!(report);
     if cx.is_active(Format::V6) && !is_default(&output.details) {
@@ -255,7 +260,14 @@ async fn execute(
     let (label, digest) = (load::label(&loaded.class.name), &loaded.code.digest);
     let context = Context { request_id: Invoker::Trigger.request_id(&key), ..Context::default() };
     let is_retry = req.number > 1 || job.is_repeated();
-    let earlier = replies::Step::default().once(step.policy.once).is_retry(is_retry).refusals(step.refusals.clone());
+    let earlier = replies::Step::default()
+        .once(step.policy.once)
+        .is_retry(is_retry)
+        .refusals(step.refusals.clone())
+        .edition(journal.state.edition)
+        .is_afresh(step.policy.afresh)
+        .empty_for(step.details.retries.empty_for)
+        .is_forced(step.details.retries.is_forced);
     let has_failed = |response: &HttpResponse| report_of(response, true).error.is_some();
     let invocation = Retriable::<Steps>::new(job, &label, &context).for_step(earlier, has_failed);
     let (guest, context, kept) = (Guest { label, settings, digest, code: &read }, &context, &mut *output);
@@ -279,8 +291,7 @@ async fn execute(
             failed(StepError { reason: error.reason.into(), ..StepError::unknown(why) })
         }
         Err(error) => {
-            // The step's writes differ from those of an earlier attempt, and would do so in a later one.
-            let is_final = error.is(&wire::error::reasons::ID_REUSED) && error.outcome == wire::Outcome::Unknown;
+            let is_final = service_support_guest::retries::is_final(&error);
             failed(StepError { reason: error.reason.into(), is_final, ..StepError::unknown(error.detail) })
         }
     };
@@ -290,6 +301,10 @@ async fn execute(
         stored.map_err(|error| error.with_outcome(wire::Outcome::Unknown))?;
     }
     let Some(mut error) = report.error else { return Ok(Report { refused: vec![], ..report }) };
+    if let Some(why) = output.effects.why_final().filter(|_| !error.is_final) {
+        let message = format!("{why}. The failure: {}", error.message);
+        error = StepError { is_final: true, is_unknown: true, ..StepError::of(UNSAFE_RETRY, message) };
+    }
     error.message = cut(error.message);
     error.reason.truncate(error.reason.floor_char_boundary(REASON_BYTES_MAX));
     output

@@ -10,7 +10,7 @@ const WARNINGS_MAX: usize = 5;
 const WARNING_BYTES_MAX: usize = 500;
 const THROWN_BYTES_MAX: usize = 20 << 10;
 
-fn shortened(mut text: String) -> String {
+pub(super) fn shortened(mut text: String) -> String {
     text.retain(|letter| letter == '\n' || !letter.is_control());
     text.truncate(text.floor_char_boundary(WARNING_BYTES_MAX));
     text
@@ -41,7 +41,8 @@ impl Journal {
         let mut running = self.steps.values_mut().filter(|step| step.status == StepStatus::Running);
         if let Some(step) = running.find(|step| step.attempt == attempt) {
             let repeatable_until = details.repeatable_until.or(step.details.repeatable_until);
-            step.details = Details { repeatable_until, ..details };
+            let retries = step.details.retries.followed_by(details.retries);
+            step.details = Details { repeatable_until, retries, ..details };
         }
     }
 
@@ -88,6 +89,9 @@ impl Journal {
             }
             (name, why) => format!("the step {name:?} did not await this failure: {why}"),
         });
+        let retried = self.steps.values().filter(|step| !step.details.retries.warning.is_empty()).take(WARNINGS_MAX);
+        let inside =
+            inside.chain(retried.map(|step| format!("in the step {:?}, {}", step.name, step.details.retries.warning)));
         let why = "all its retries must fit into six and a half days. For longer waits, use flow.sleep in a loop";
         let long = self.steps.values().filter(|step| step.policy.is_shortened()).take(WARNINGS_MAX);
         let backoffs = long.map(|step| format!("the back-off of the step {:?} is shortened, because {why}", step.name));

@@ -51,6 +51,24 @@ pub enum Entry {
     Secrets { by_name: Digest, by_value: Digest },
     /// When the write with this [`Write::body`], which asks `db` for its records, was first sent.
     Returning(Digest, Time),
+    /// The edition under which the journal was begun, unless that was 2026.
+    Edition(i32),
+    /// A retry has taken another path, on which the numbers of writes are used again.
+    Branch,
+    /// A later path has overwritten the record of this write. If the code makes it again, it is a new write.
+    Superseded(Write),
+    /// A fetch had no complete response when the next payment began.
+    Unanswered { request: RequestKey, is_given_up: bool },
+    /// The `if_version` that was added to each part of a write, or 0.
+    Guard(Write, Vec<i64>),
+    /// Before a write without a guard, the record with this digest had this version, which the code had not seen.
+    Edited(Digest, i64),
+    /// The journal has been emptied. The number is that of an operator's last request to do so, or 0.
+    Emptied(u32),
+    /// A write from before the journal was emptied, whose request id stays in use.
+    Kept(Write),
+    /// An attempt has failed, and a payment has kept its journal from being emptied.
+    Halted,
 }
 
 /// What an attempt has changed, as far as the restore of one table or database needs to know.
@@ -86,7 +104,10 @@ impl Changed {
 
 impl Entry {
     pub fn is_observation(&self) -> bool {
-        matches!(self, Entry::Tape(_) | Entry::Reply(_) | Entry::Secrets { .. } | Entry::Incomplete)
+        matches!(
+            self,
+            Entry::Tape(_) | Entry::Reply(_) | Entry::Secrets { .. } | Entry::Unanswered { .. } | Entry::Incomplete
+        )
     }
 
     pub fn is_tape(&self) -> bool {
@@ -99,6 +120,19 @@ impl Entry {
 
     pub fn write(&self) -> Option<&Write> {
         if let Entry::Write(write) = self { Some(write) } else { None }
+    }
+
+    pub fn kept(&self) -> Option<&Write> {
+        if let Entry::Kept(write) = self { Some(write) } else { None }
+    }
+
+    /// Returns the write of any entry that shows that a request id may have been sent.
+    pub fn used_id(&self) -> Option<&Write> {
+        if let Entry::Write(write) | Entry::Superseded(write) | Entry::Kept(write) = self { Some(write) } else { None }
+    }
+
+    pub fn reply(&self) -> Option<&Observed> {
+        if let Entry::Reply(reply) = self { Some(reply) } else { None }
     }
 
     /// Returns the approximate size of an observation.
@@ -164,6 +198,11 @@ impl Observed {
         matches!(self.source, Source::SafeFetch | Source::UnsafeFetch)
     }
 
+    /// Returns whether a server has accepted a fetch such as a `POST`.
+    pub fn is_accepted(&self) -> bool {
+        self.source == Source::UnsafeFetch && !self.has_failed()
+    }
+
     /// Returns whether the request is worth repeating. A refused read, such as that of a missing key, is an answer.
     pub fn has_failed(&self) -> bool {
         self.pieces.iter().any(|piece| match piece {
@@ -173,7 +212,7 @@ impl Observed {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Write {
     /// The service and the endpoint as the code spells them, such as `wallet.Debit`.
     pub endpoint: String,
@@ -183,7 +222,7 @@ pub struct Write {
     pub number: u32,
     /// The digest of the endpoint and the body.
     pub body: Digest,
-    /// How often the write had been refused and given a new request id when it was first sent.
+    /// How many earlier request ids its name has had, because of refusals, branches and emptied journals.
     pub renewals: u32,
     /// For a `cache.Set`, the digest of the key that it overwrites.
     pub cache_key: Option<Digest>,

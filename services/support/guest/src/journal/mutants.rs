@@ -32,6 +32,44 @@ pub enum Mutant {
     ExtendNoWrite,
     /// A refusal expires although the code has made another write in its place.
     ExtendNoRefusal,
+    /// A write whose number is taken is always refused.
+    NeverBranch,
+    /// A write gets a new request id although it may be a second copy of an earlier one.
+    BranchAnyWrite,
+    /// A retry takes another path although the earlier one has made a payment.
+    BranchPastPayment,
+    /// A write counts as made although a later path has overwritten its record.
+    NeverSupersede,
+    /// A write may be skipped although the code reads what it has changed.
+    SkipReadWrite,
+    /// A read is replayed although a later path has written the record before it.
+    ReplayOverwrittenRead,
+    /// A failed request is repeated although the code has released its lock since.
+    IgnoreRelease,
+    /// A retry succeeds although the failed attempt has overwritten one of its writes.
+    IgnoreLeftover,
+    /// A failure is repeated although a payment has followed it.
+    IgnorePayments,
+    /// A fetch is sent again although a payment has followed its timeout.
+    RepeatTimeout,
+    /// Changed code may have new effects before it has repeated its payments.
+    BypassPayment,
+    /// A retry overwrites a record whatever its version is.
+    NeverGuard,
+    /// A journalled write that has never arrived is sent without a guard.
+    GuardOnlyNewWrites,
+    /// A guard is not journalled.
+    ForgetGuard,
+    /// The version of the code's own increment hides somebody else's edit.
+    HideEdit,
+    /// A journal takes the edition of the code that retries it.
+    ForgetEdition,
+    /// A journal is emptied whatever payments it has.
+    EmptyAfterPayment,
+    /// A write with a key gets a new request id when its journal is emptied.
+    RenewKeyed,
+    /// A write without a key keeps its request id when its journal is emptied.
+    KeepUnkeyed,
 }
 
 #[cfg(test)]

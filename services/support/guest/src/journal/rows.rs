@@ -221,7 +221,7 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
     let last = start_of_last_writes(&entries);
     let prefix = |(at, entry): (usize, &Entry)| {
         // The runtime stores the request ids of guests in this form.
-        let id = format!(" guest {}", entry.write()?.request_id(&caller.id, label));
+        let id = format!(" guest {}", entry.write().or(entry.kept())?.request_id(&caller.id, label));
         Some(if at >= last || Mutant::ExtendNoRefusal.is_on() { unless_refused(&id) } else { id })
     };
     Ok(entries.iter().enumerate().filter_map(prefix).filter(|_| !Mutant::ExtendNoWrite.is_on()).collect())
@@ -233,6 +233,7 @@ fn start_of_last_writes(entries: &[Entry]) -> usize {
     let is_incomplete = entries.contains(&Entry::Incomplete);
     let is_bound = |entry: &Entry| match entry {
         Entry::Reply(reply) => reply.source == Source::Write,
+        Entry::Emptied(_) => true,
         entry => is_incomplete && entry.write().is_some(),
     };
     entries.iter().rposition(is_bound).unwrap_or(0)

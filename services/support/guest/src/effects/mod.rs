@@ -1,5 +1,11 @@
 //! One attempt of an invocation: its running pass, and the journal to which it appends.
 
+mod errors;
+mod retries;
+
+pub(crate) use errors::{has_run, not_stored, unrecorded_success};
+pub(crate) use retries::StepOptions;
+
 use crate::announcement::Announcement;
 use crate::endpoint::Contract;
 use crate::http::HttpResponse;
@@ -8,6 +14,7 @@ use crate::journal::mutants::Mutant;
 use crate::journal::pass::{Begun, Conflict, Mode, Pass};
 use crate::journal::rows::{Loaded, Revision, Store};
 use crate::reasons::FAILED;
+use crate::resources::gateway;
 use crate::visitors;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join};
@@ -16,10 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use wire::Outcome;
-use wire::error::reasons::{DISK_FULL, ID_REUSED, SETTLING};
-
-/// The most writes that an error message lists.
-const NAMED_MAX: usize = 50;
+use wire::error::reasons::{DISK_FULL, ID_REUSED};
 
 /// The state of one attempt. The default belongs to an invocation without a journal.
 #[derive(Default)]
@@ -31,6 +35,7 @@ pub struct Effects {
     pub(crate) announcement: Announcement,
     pub(crate) contract: Option<Arc<dyn Contract>>,
     pub(crate) state: Mutex<State>,
+    pub(crate) findings: Mutex<retries::Findings>,
 }
 
 /// How the kinds of invocation differ.
@@ -46,6 +51,7 @@ pub(crate) struct Policy {
     /// Whether the invocation's key cannot be guessed, so that a retry with other headers is from the same caller.
     pub has_one_caller: bool,
     pub success: Success,
+    pub step: Option<StepOptions>,
 }
 
 /// What is stored when an attempt succeeds.
@@ -99,7 +105,7 @@ pub(crate) enum Stop {
     Overtaken,
     /// The pass had to repeat the journalled writes, and did not.
     Diverged,
-    /// The account is suspended or over its quota, or the announcement has failed.
+    /// The attempt ends with an error that the code must not catch, such as that of a suspended account or a guard.
     Blocked(Error),
 }
 
@@ -109,6 +115,8 @@ pub(crate) struct Ending {
     /// The streamed response, if it can be stored like a whole one.
     pub streamed: Option<HttpResponse>,
     pub has_called: bool,
+    /// Whether a call has met a migration.
+    pub is_held: bool,
 }
 
 impl Effects {
@@ -176,6 +184,7 @@ impl Effects {
             entries.extend(self.older.may_exist.then_some(Entry::Inherited));
         }
         let mut pass = Pass::new(entries, stored);
+        pass.set_gateway(self.store.as_ref().and_then(|store| gateway(&store.cx).ok()));
         pass.is_strict |= has_other_caller;
         if is_finished {
             // The response is made again from new data, so the code's access checks must see new data too.
@@ -184,6 +193,7 @@ impl Effects {
             // The request id may be somebody else's, so neither caller may see what the other has observed.
             pass.entries[0] = Entry::Caller(self.caller.clone());
             pass = pass.again(Mode::Fresh, false);
+            pass.hide_replies();
         }
         pass.fetched.append(&mut state.pass.fetched);
         *state = State { pass, revision, has_other_caller, is_finished, ..State::default() };
@@ -350,6 +360,9 @@ impl Effects {
         if has_diverged && (result.is_ok() || !self.may_respond()) {
             return Err(Stop::Diverged);
         }
+        if !has_failed && !is_finished {
+            self.check_success()?;
+        }
         // A stream without effects may be a feed, whose reader expects new items when it reconnects.
         let streamed = ending.streamed.as_ref().filter(|_| self.lock().changed != Changed::default());
         if let Some(response) = result.as_ref().ok().filter(|_| ending.is_whole).or(streamed).filter(|_| !has_failed) {
@@ -365,7 +378,8 @@ impl Effects {
         let (is_due, revision) = {
             let mut state = self.lock();
             if has_failed {
-                state.pass.end(self.policy.renews);
+                let is_decided = !ending.is_held && result.as_ref().err().is_none_or(|error| error.is(&FAILED));
+                self.end_failed_pass(&mut state, is_decided);
             } else if store.is_visitor && (state.pass.stored > 0 || state.pass.is_retry() && !is_finished) {
                 state.pass.finish();
             }
@@ -428,72 +442,4 @@ impl Effects {
         }
         names
     }
-
-    /// Returns the error for a write that differs from that of an earlier attempt.
-    pub(crate) fn conflict(&self, write: &Write) -> Error {
-        let name = write.name();
-        let detail = format!("an earlier attempt under this request id made the call {name} with a different body");
-        let state = &mut *self.lock();
-        state.conflict.get_or_insert(name);
-        state.is_misled |= !state.pass.is_marker(write);
-        ID_REUSED.refuse(detail).with_outcome(Outcome::Unknown)
-    }
-
-    /// Returns the explanation of the pass's first conflict, if it had one.
-    pub(crate) fn take_conflict(&self) -> Option<String> {
-        let name = self.lock().conflict.take()?;
-        Some(format!("the call {name} was refused, because an earlier attempt made it differently. {}", self.named()))
-    }
-
-    /// Returns a warning if a successful pass has left writes of an earlier attempt in place, such as a refund.
-    pub(crate) fn warn_of_skipped_writes(&self) -> Option<String> {
-        let names: Vec<String> = self.lock().pass.skipped().take(NAMED_MAX).map(Write::name).collect();
-        let names = (!names.is_empty()).then(|| names.join(", "))?;
-        Some(format!("an earlier attempt also made these calls, which are not undone: {names}"))
-    }
-
-    pub(crate) fn error_of(&self, stop: Stop) -> Error {
-        let has_other_caller = self.lock().has_other_caller;
-        let is_finished = self.lock().is_finished;
-        let error = match stop {
-            Stop::Diverged if is_finished => {
-                let detail = "a call under this request id has run, and its response was not stored";
-                return ID_REUSED.refuse(detail).with_outcome(Outcome::Ran);
-            }
-            Stop::Blocked(error) => return error,
-            Stop::Overtaken => SETTLING.refuse("another attempt under this request id is running: retry to get its response"),
-            Stop::Diverged if has_other_caller => ID_REUSED.refuse(
-                "a call under this request id has begun with another body or other headers: repeat that request to finish it",
-            ),
-            Stop::Diverged => FAILED.because(self.take_conflict().unwrap_or_else(|| {
-                let why = "on what it reads now, the code does not repeat the calls of an earlier attempt";
-                format!("{why} under this request id. {}", self.named())
-            })),
-        };
-        error.with_outcome(Outcome::Unknown)
-    }
-
-    fn named(&self) -> String {
-        let writes = self.writes();
-        let (named, rest) = writes.split_at(writes.len().min(NAMED_MAX));
-        let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
-        format!("Calls that may have taken effect: {}{more}", named.join(", "))
-    }
-}
-
-pub(crate) fn has_run() -> Error {
-    let detail = "a call under this request id has run with another body or other headers, so its response is withheld";
-    ID_REUSED.refuse(detail).with_outcome(Outcome::Ran)
-}
-
-pub(crate) fn unrecorded_success() -> Error {
-    let detail = "a repeated fetch has succeeded, but the writes after it differ from those of an earlier attempt, and \
-                  were not made. If a write depends on the response, give it a key such as \
-                  `{ key: String(response.status) }`";
-    ID_REUSED.refuse(detail).with_outcome(Outcome::Unknown)
-}
-
-pub(crate) fn not_stored(error: Error) -> Error {
-    let detail = format!("the code ran, but its response could not be stored for retries: {}", error.detail);
-    Error { id: String::new(), detail, outcome: Outcome::Unknown, ..error }
 }

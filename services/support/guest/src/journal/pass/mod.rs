@@ -4,12 +4,25 @@
 //! as for code that reads a status, writes a marker and throws until the status is ready. The attempt then makes
 //! further passes, which rely on less of the journal.
 
+mod afresh;
+mod branches;
+mod ending;
+mod payments;
+mod writes;
+
+pub use payments::Progress;
+
 use super::entry::{Digest, Entry, Observed, RequestKey, Source, Write};
 use super::mutants::Mutant;
+use crate::edition::Rules;
 use crate::engine::Replay;
+use crate::gateway::Gateway;
 use crate::outdated::is_held;
+use branches::Addressed;
+use payments::Paid;
 use sdk::Error;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use wire::Outcome;
 use wire::failed_at::FailedAt;
 
@@ -65,8 +78,42 @@ struct Refused {
     is_stored: bool,
 }
 
+/// An error that shows that its write has had no effect.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rejection {
+    /// The write's request id has a stored refusal.
+    Stored,
+    Invalid,
+}
+
+impl Rejection {
+    fn of(error: &Error) -> Option<Rejection> {
+        // The endpoint of a package marks a refusal that follows an effect, which a new request id would repeat.
+        if FailedAt::detach(error.clone()).1.status.is_some() && !Mutant::RenewAfterEffect.is_on() {
+            return None;
+        }
+        // An exception of an actor is stored like a refusal, but that of a function is not.
+        if error.is_refusal() && (error.code < 500 || error.reason == "actor_failed") {
+            return Some(Rejection::Stored);
+        }
+        (error.outcome == Outcome::NotRun && [400, 404, 413].contains(&error.code)).then_some(Rejection::Invalid)
+    }
+}
+
+/// What the passes of an attempt share.
+#[derive(Clone, Default)]
+pub struct Setup {
+    /// It is asked only for the properties of endpoints.
+    pub gateway: Option<Arc<dyn Gateway>>,
+    /// Whether the entries of format 7 may be written.
+    pub has_format_7: bool,
+    /// Whether the code has `retry: "afresh"`.
+    pub is_afresh: bool,
+}
+
 #[derive(Default)]
 pub struct Pass {
+    pub setup: Setup,
     pub mode: Mode,
     /// The journal, followed by what this pass has added.
     pub entries: Vec<Entry>,
@@ -111,6 +158,22 @@ pub struct Pass {
     refused: Vec<Refused>,
     /// For each write that may have taken effect, how many refusals the code had received when it began.
     refusals_seen: Vec<usize>,
+    /// Whether an earlier attempt has left any write in the journal.
+    pub has_history: bool,
+    pub addressed: Addressed,
+    /// The writes that this pass of a retry has begun.
+    begun: BTreeSet<Write>,
+    /// Whether the pass may leave out the writes that the code cannot read.
+    skips_unread_writes: bool,
+    paid: Paid,
+    /// The payment before which the pass has tried to do something new.
+    bypassed: Option<Write>,
+    has_replayed_final_failure: bool,
+    /// Whether an earlier pass has got the status 401 or 403.
+    follows_denial: bool,
+    pub open_fetches: BTreeMap<RequestKey, Progress>,
+    /// Whether the journal that this pass replaces has a fetch such as a `POST` that its server accepted.
+    had_accepted_fetch: bool,
 }
 
 impl Pass {
@@ -120,9 +183,13 @@ impl Pass {
             Entry::Reply(observed) if !Mutant::ForgetReplies.is_on() => Some((observed.request, observed.clone())),
             _ => None,
         };
+        let superseded: Vec<&Write> =
+            entries.iter().filter(|entry| matches!(entry, Entry::Superseded(_))).filter_map(Entry::used_id).collect();
+        let writes = entries.iter().filter_map(Entry::write).filter(|write| !superseded.contains(write));
         Pass {
+            has_history: entries.iter().any(|entry| entry.used_id().is_some()),
             is_strict: entries.contains(&Entry::Incomplete),
-            journalled: entries.iter().filter_map(Entry::write).map(|write| (write.clone(), false)).collect(),
+            journalled: writes.map(|write| (write.clone(), false)).collect(),
             replies: entries.iter().filter_map(reply).collect(),
             observed_bytes: entries.iter().map(Entry::observed_bytes).sum(),
             allows_markers: !entries.contains(&Entry::Incomplete),
@@ -135,6 +202,9 @@ impl Pass {
 
     /// Returns the passes that follow this failed replay, whose entries must all be stored.
     pub fn following(&self) -> Vec<Pass> {
+        if self.setup.is_afresh || self.release_after_failure().is_some() {
+            return vec![];
+        }
         let had_failure = self.has_replayed_failure || self.may_have_timed_out;
         let is_explained = self.has_new_failure() || had_failure && self.has_new_read;
         let mut passes = vec![];
@@ -149,7 +219,11 @@ impl Pass {
         }
         if !self.replies.is_empty() {
             // A server that is down, or a refused debit, is no reason to charge a card again.
-            passes.push(self.again(Mode::Reread, is_explained && !self.has_refused_fetch));
+            let reread = self.again(Mode::Reread, is_explained && !self.has_refused_fetch);
+            // Release 0.1.2 finished code that writes and throws until something is ready. The edition has `afresh`.
+            let is_stuck = !is_explained && !had_failure && !self.has_new_read && !self.is_strict;
+            passes
+                .push(Pass { skips_unread_writes: is_stuck && reread.allows_markers && !self.is_guarded(), ..reread });
         }
         // With new random values, a fetch would also have a new idempotency key.
         passes.extend(self.had_tape.then(|| self.again(Mode::Fresh, !self.has_denied_fetch)));
@@ -161,12 +235,18 @@ impl Pass {
     pub fn again(&self, mode: Mode, avoids_unsafe_fetches: bool) -> Pass {
         let optional = self.last_refusals().map(|refused| refused.write.clone()).collect();
         let mut next = Pass { mode, optional, avoids_unsafe_fetches, ..Pass::new(self.entries.clone(), self.stored) };
+        next.setup = self.setup.clone();
+        next.paid = self.binding_payments();
         if mode.replaces_journal() {
+            next.had_accepted_fetch = next.replies.values().any(Observed::is_accepted);
             next.fetched = std::mem::take(&mut next.replies);
             next.fetched.retain(|_, reply| avoids_unsafe_fetches && reply.source == Source::UnsafeFetch);
             next.entries.retain(|entry| match entry {
                 Entry::Tape(_) => mode == Mode::Reread,
-                Entry::Returning(..) => true,
+                Entry::Returning(..) | Entry::Edition(_) | Entry::Guard(..) | Entry::Emptied(_) | Entry::Kept(_) => {
+                    true
+                }
+                Entry::Branch | Entry::Superseded(_) => true,
                 _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited | Entry::Secrets { .. }),
             });
             next.observed_bytes = next.entries.iter().map(Entry::observed_bytes).sum();
@@ -189,6 +269,8 @@ impl Pass {
         }
         self.fetched.append(&mut earlier.fetched);
         self.avoids_unsafe_fetches &= !earlier.has_denied_fetch;
+        self.follows_denial = earlier.follows_denial || earlier.has_denied_fetch;
+        self.addressed = std::mem::take(&mut earlier.addressed);
     }
 
     pub fn tape(&self) -> Replay {
@@ -220,7 +302,7 @@ impl Pass {
 
     /// Returns the first journalled write that a strict pass has yet to repeat.
     pub fn missing(&self) -> Option<&Write> {
-        self.skipped().next().filter(|_| self.is_strict && !Mutant::SkipWrites.is_on())
+        self.skipped().find(|write| !self.may_skip(write)).filter(|_| self.is_strict && !Mutant::SkipWrites.is_on())
     }
 
     /// Returns the journalled writes that matter, and that this pass has not repeated.
@@ -240,7 +322,7 @@ impl Pass {
 
     /// Returns the writes of all attempts, except those that are known to have been refused.
     pub fn writes(&self) -> impl Iterator<Item = &Write> {
-        let all = self.journalled.iter().map(|(write, _)| write).chain(self.entries.iter().filter_map(Entry::write));
+        let all = self.journalled.iter().map(|(write, _)| write).chain(self.entries.iter().filter_map(Entry::used_id));
         all.filter(|write| self.refused.iter().all(|refused| refused.write != **write))
     }
 
@@ -258,6 +340,9 @@ impl Pass {
 
     /// Returns the reply that the code must get instead of sending a request.
     pub fn recorded(&mut self, request: RequestKey) -> Option<Observed> {
+        if let Some(reply) = self.binding_reply(request) {
+            return Some(reply);
+        }
         if let Some(reply) = self.replies.get(&request).filter(|reply| self.mode == Mode::Replay || !reply.has_failed())
         {
             self.has_replayed_failure |= reply.has_failed();
@@ -291,11 +376,45 @@ impl Pass {
         })
     }
 
-    /// Adds the guest's label, unless the journal has it.
-    pub fn set_label(&mut self, label: &str) {
+    /// Adds the guest's label unless the journal has it, and the edition if the journal is new.
+    pub fn enter_format_7(&mut self, label: &str, edition: i32) {
+        let is_new = self.entries.iter().all(|entry| matches!(entry, Entry::Caller(_) | Entry::Inherited));
+        if edition != 0 && (is_new && !self.has_history || Mutant::ForgetEdition.is_on()) {
+            self.entries.push(Entry::Edition(edition));
+        }
         if self.entries.iter().all(|entry| entry.label() != Some(label)) {
             self.entries.push(Entry::Label(label.into()));
         }
+        self.setup.has_format_7 = true;
+    }
+
+    /// Gives the first pass of an attempt its gateway, which tells it what the journal's payments are.
+    pub fn set_gateway(&mut self, gateway: Option<Arc<dyn Gateway>>) {
+        self.setup.gateway = gateway;
+        self.paid = self.binding_payments();
+    }
+
+    pub fn set_afresh(&mut self) {
+        self.setup.is_afresh = true;
+        if self.mode == Mode::Replay {
+            self.paid = self.binding_payments();
+        }
+    }
+
+    /// Returns whether the journal's edition protects payments and later edits from a retry.
+    pub fn is_guarded(&self) -> bool {
+        self.entries.iter().any(|entry| matches!(entry, Entry::Edition(year) if Rules::of(*year).guards_retries))
+    }
+
+    /// Adds entries that must be stored before the next write is sent.
+    pub fn add_due(&mut self, entries: Vec<Entry>) {
+        self.entries.extend(entries);
+        self.due = self.entries.len();
+    }
+
+    /// Returns whether a fetch that is about to be sent takes the place of one that its server has accepted.
+    pub fn repeats_accepted_fetch(&self, source: Source) -> bool {
+        source == Source::UnsafeFetch && self.had_accepted_fetch && self.unrepeated().next().is_some()
     }
 
     /// Notes that a fetch is about to be sent, and returns whether it may be.
@@ -305,12 +424,13 @@ impl Pass {
             return true;
         }
         self.may_have_timed_out = true;
-        source == Source::SafeFetch || !self.avoids_unsafe_fetches
+        source == Source::SafeFetch || !self.avoids_unsafe_fetches && self.admits_unsafe_fetch(Some(request))
     }
 
     /// Adds the reply to a request that this attempt has sent.
     pub fn observe(&mut self, reply: Observed) {
         self.unanswered.retain(|request| *request != reply.request);
+        self.open_fetches.remove(&reply.request);
         for piece in &reply.pieces {
             let status = piece.as_ref().map_or(500, |piece| piece.response.status);
             self.has_new_failure |= status >= 400;
@@ -348,137 +468,5 @@ impl Pass {
             _ => None,
         };
         self.entries.iter().filter_map(count).max().unwrap_or(0)
-    }
-
-    /// Matches a write with the journal. It may be sent once [`Pass::due`] entries are stored.
-    pub fn begin_write(&mut self, mut write: Write) -> Result<Begun, Conflict> {
-        // A deploy may have added the write's key, or removed it.
-        let found = self.journalled.iter_mut().filter(|(old, is_repeated)| {
-            !is_repeated
-                && old.body == write.body
-                && (old.key == write.key || old.key.is_empty() || write.key.is_empty())
-        });
-        let found = found.min_by_key(|(old, _)| old.key != write.key);
-        let is_repeated = found.is_some();
-        if let Some((old, is_repeated)) = found {
-            (write, *is_repeated) = (old.clone(), true);
-            if self.mode.replaces_journal() {
-                self.entries.push(Entry::Write(write.clone()));
-            }
-        } else {
-            self.check_new(&write)?;
-            let is_skipped = |old: &&Write| self.is_marker(old) && !self.optional.contains(old);
-            let markers: Vec<Write> = self.unrepeated().filter(is_skipped).cloned().collect();
-            self.optional.extend(markers);
-            self.entries.push(Entry::Write(write.clone()));
-            // Even a write that follows from the request alone can differ in a retry, after a deploy.
-            if !Mutant::WriteBeforeAppend.is_on() {
-                self.due = self.entries.len();
-            }
-        }
-        self.refusals_seen.push(self.refused.len());
-        Ok(Begun { write, is_repeated, refusals_seen: self.refused.len() })
-    }
-
-    fn check_new(&self, write: &Write) -> Result<(), Conflict> {
-        // Code may use one key for several entities, so a key is free again once its writes have been repeated.
-        let is_taken = |(old, is_repeated): &(Write, bool)| {
-            old.has_endpoint_and_key_of(write)
-                && if write.key.is_empty() { old.number == write.number } else { !is_repeated }
-                && (!self.is_marker(old) || old.cache_key == write.cache_key)
-        };
-        if self.journalled.iter().any(is_taken) && !Mutant::AllowChangedWrite.is_on() {
-            return Err(Conflict::Changed);
-        }
-        // A replay that has left its recording may have drawn a new random key for a write that it has made before.
-        let has_left_tape =
-            self.mode == Mode::Replay && self.had_tape && self.entries[self.stored..].iter().any(Entry::is_tape);
-        if has_left_tape && self.skipped().any(|old| old.key != write.key && old.endpoint == write.endpoint) {
-            return Err(Conflict::TooEarly);
-        }
-        self.missing().map_or(Ok(()), |_| Err(Conflict::TooEarly))
-    }
-
-    /// Notes the error of a write. After any error but a refusal, a concurrent attempt may still make the write.
-    pub fn fail_write(&mut self, begun: Begun, request: RequestKey, short_id: String, error: &Error) {
-        // The endpoint of a package marks a refusal that follows an effect, which a new request id would repeat.
-        if FailedAt::detach(error.clone()).1.status.is_some() && !Mutant::RenewAfterEffect.is_on() {
-            return;
-        }
-        // An exception of an actor is stored like a refusal, but that of a function is not.
-        let is_stored = error.is_refusal() && (error.code < 500 || error.reason == "actor_failed");
-        let is_invalid = error.outcome == Outcome::NotRun && [400, 404, 413].contains(&error.code);
-        let was_never_made = is_held(error) && !begun.is_repeated;
-        if is_stored || is_invalid || was_never_made {
-            self.note_no_effect(begun, request, short_id, is_stored);
-        }
-    }
-
-    /// Notes that a call which began as a write has reached an endpoint of a package that only reads.
-    pub fn end_read(&mut self, begun: Begun, request: RequestKey) {
-        self.note_no_effect(begun, request, String::new(), false);
-    }
-
-    fn note_no_effect(&mut self, begun: Begun, request: RequestKey, short_id: String, is_stored: bool) {
-        if let Some(at) = self.refusals_seen.iter().position(|seen| *seen == begun.refusals_seen) {
-            self.refusals_seen.swap_remove(at);
-        }
-        self.refused.push(Refused { write: begun.write, request, short_id, is_stored });
-    }
-
-    /// Returns the refusals after which no write began that may have taken effect. Such a write may be the code's
-    /// fallback for the refused one, and the two must not both take effect.
-    fn last_refusals(&self) -> impl Iterator<Item = &Refused> {
-        let seen = self.refusals_seen.iter().copied().max().filter(|_| !Mutant::RenewAfterFallback.is_on());
-        self.refused[seen.unwrap_or(0)..].iter().filter(|refused| {
-            let mut later = self.journalled.iter().skip_while(|(write, _)| *write != refused.write);
-            later.all(|(_, is_repeated)| *is_repeated)
-        })
-    }
-
-    /// Returns the short ids of the refused writes that can safely get a new request id.
-    pub fn renewable(&self) -> Vec<String> {
-        self.last_refusals().filter(|refused| refused.is_stored).map(|refused| refused.short_id.clone()).collect()
-    }
-
-    /// Ends a pass whose response is not stored. It drops what follows the last write that may have taken effect, and
-    /// makes the rest due. With `renews`, the last refused writes get new request ids.
-    pub fn end(&mut self, renews: bool) {
-        let renews = renews && !Mutant::NeverRenew.is_on();
-        let dropped: Vec<_> = self.last_refusals().filter(|refused| renews || !refused.is_stored).collect();
-        let mut kept = self.entries.clone();
-        kept.retain(|entry| match entry {
-            Entry::Write(write) => dropped.iter().all(|refused| refused.write != *write),
-            Entry::Reply(reply) => dropped.iter().all(|refused| refused.request != reply.request),
-            _ => true,
-        });
-        let bodies = Vec::from_iter(kept.iter().filter_map(Entry::write).map(|write| write.body));
-        kept.retain(|entry| !matches!(entry, Entry::Returning(body, _) if !bodies.contains(body)));
-        let rest = kept.split_off(kept.iter().rposition(|entry| entry.write().is_some()).map_or(0, |last| last + 1));
-        kept.extend(rest.into_iter().filter(|entry| !entry.is_observation()));
-        let renewed = dropped.iter().filter(|refused| refused.is_stored);
-        kept.extend(renewed.map(|refused| Entry::Renewed(refused.short_id.clone(), refused.write.renewals + 1)));
-        let has_writes = kept.iter().any(|entry| matches!(entry, Entry::Write(_) | Entry::Renewed(..)));
-        self.due = if self.stored > 0 || has_writes && !self.mode.replaces_journal() { kept.len() } else { 0 };
-        if !kept.starts_with(&self.entries[..self.stored]) {
-            self.stored = 0;
-        }
-        self.entries = kept;
-    }
-
-    /// Ends a visitor's pass that has succeeded, but whose response is not stored.
-    pub fn finish(&mut self) {
-        self.end(false);
-        self.entries.push(Entry::Finished);
-        self.due = self.entries.len();
-    }
-
-    /// Makes a journal without the observations due, if it has stored any.
-    pub fn drop_observations(&mut self) {
-        if self.entries[..self.stored].iter().any(Entry::is_observation) {
-            self.entries.retain(|entry| !entry.is_observation());
-            self.entries.insert(1, Entry::Incomplete);
-            (self.stored, self.due) = (0, self.entries.len());
-        }
     }
 }

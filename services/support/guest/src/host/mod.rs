@@ -1,14 +1,18 @@
 //! Answers the host calls of a running guest, from its journal where that has the reply.
 
+mod calls;
+mod guard;
+
 use crate::built_in::{CACHE, DB, SECRET};
 use crate::effects::{Effects, Stop};
 use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
-use crate::gateway::{Context, FOR_VISITOR, GuestCall, Invoker, ignored_warning};
+use crate::gateway::{Context, GuestCall, Invoker, ignored_warning};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
-use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
+use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source};
+use crate::journal::target::Target;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
 use crate::returned::Returned;
@@ -21,18 +25,17 @@ use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
 use sdk::{Bytes, Cx, Error, Fetch, Format, Result, Time};
-use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use wire::endpoint::property::Property;
-use wire::error::reasons::ID_REUSED;
-use wire::{Kind, Outcome};
+use wire::Outcome;
 
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;
 const WARNINGS_MAX: usize = 20;
+/// The runtime of scripts calls this name, which no service can have, if the script exports `retry = "afresh"`.
+pub const RETRY_AFRESH: &str = "commons:afresh";
 
 /// Returns the code of a guest.
 pub type ReadCode<'a> = dyn Fn() -> BoxFuture<'a, Result<Vec<u8>>> + Send + Sync + 'a;
@@ -68,6 +71,10 @@ pub struct Counts {
     /// When the first read of `db` that the journal has answered was really made.
     replayed_read: Option<Time>,
     returned: Returned,
+    /// The records that the code has last got from an earlier attempt.
+    replayed_records: BTreeSet<Target>,
+    /// Is held while a write to such a record is in flight.
+    guarded_writes: Arc<tokio::sync::Mutex<()>>,
     /// The error of a call that can succeed once a migration has ended.
     pub held: Option<Error>,
     pub has_fetched: bool,
@@ -86,6 +93,7 @@ impl Host for GuestHost<'_, '_> {
         let must_announce = self.effects.announcement.is_needed() && !self.only_reads_rows(&call);
         let started = self.count().and_then(|()| match call {
             HostCall::Fetch(request) => self.fetch(None, request, true),
+            HostCall::Call { service, .. } if service == RETRY_AFRESH => Ok(self.retry_afresh()),
             HostCall::Call { service, endpoint, json, key } => {
                 self.start_call(self.call_of(&service, &endpoint, json), key)
             }
@@ -177,150 +185,6 @@ impl GuestHost<'_, '_> {
             }
         };
         Ok(reply.inspect(finish).boxed())
-    }
-
-    fn start_retriable(&self, call: GuestCall, endpoint: String, key: String, writes: bool) -> Result<Reply<'_>> {
-        // Calls are numbered per endpoint, so that a call such as a payment keeps its request id even if a retry calls
-        // other endpoints before it.
-        let (effects, name) = (self.effects, endpoint.to_lowercase());
-        let body = digest(&(&name, &call.json));
-        let request = self.key_of(digest(&(body, &key)));
-        let number = if key.is_empty() { increment(self.counts().by_endpoint.entry(name).or_default()) } else { 0 };
-        let (invoker, own_id) = self.context.invoker();
-        let (id, cache_key) = (effects.id_or(own_id), self.note_cache_key(&call));
-        let write = Write { endpoint, key, number, body, renewals: 0, cache_key };
-        let recorded = effects.lock().pass.recorded(request);
-        let sent = recorded.as_ref().map_or_else(|| self.cx.node_context().now(), |reply| reply.sent);
-        let recorded = recorded.and_then(|mut reply| reply.pieces.pop());
-        let observe = move |source, reply: &Result<StreamReply>| effects.observe(request, source, sent, reply);
-        if !writes || call.only_checks() && effects.is_in_no_older_attempt(&write) {
-            self.counts().replayed += u32::from(recorded.is_some());
-            if recorded.is_some() && call.is_to_db() {
-                self.counts().replayed_read.get_or_insert(sent);
-            }
-            // A read keeps its id, because a handler that reads may count its calls to a provider.
-            let request_id = if writes {
-                invoker.request_id("")
-            } else {
-                invoker.request_id(&write.request_id(&id, self.id_label()))
-            };
-            let reading =
-                self.send(GuestCall { request_id, ..call }).inspect(move |reply| observe(Source::Read, reply));
-            return Ok(Box::pin(async move {
-                match effects.replay(recorded).await {
-                    Some(reply) => reply,
-                    None => reading.await,
-                }
-            }));
-        }
-        let Some(begun) = effects.begin_write(&write.short_id(&id, self.id_label()), write)? else {
-            return Ok(effects.stop(Stop::Diverged));
-        };
-        effects.lock().changed.add(&call.service, &call.json);
-        let mut call =
-            GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.id_label())), ..call };
-        let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
-        // Gate: the tag of visitors' request ids.
-        if is_for_visitor && self.cx.is_active(Format::V7) {
-            call.request_id.insert_str(0, FOR_VISITOR);
-        }
-        let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
-        // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
-        // something new, such as the answer of a provider. The endpoint of an installation may only read, and store nothing.
-        let repeats_reply = match &found {
-            Some(found) => found.kind == Kind::Command || found.has(Property::RepeatsReplies),
-            None => !wire::installation::is_name(&call.service),
-        };
-        let may_only_read = found.as_ref().is_some_and(|found| found.has(Property::RunsPackage));
-        let runs_code = may_only_read || found.as_ref().is_some_and(|found| found.has(Property::RunsFunction));
-        self.counts().replayed += u32::from(begun.is_repeated);
-        let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
-        let replayed_read = self.counts().replayed_read.filter(|_| is_new);
-        let received = if is_new { self.counts().returned.clone() } else { Returned::default() };
-        let expected = Returned::by(self.cx, effects, &call, &begun);
-        let (running, has_reply) = oneshot::channel();
-        let previous = self.counts().latest_write.replace(has_reply);
-        Ok(Box::pin(async move {
-            let _running = running;
-            // Only its reply shows whether a write differs from that of an attempt without a journal.
-            if let Some(previous) =
-                previous.filter(|_| effects.has_journal() && effects.may_differ_from_older_attempt())
-            {
-                let _ = previous.await;
-            }
-            let is_read = may_only_read && {
-                let lookup = gateway(self.cx)?.is_declared_read(&call);
-                lookup.await
-            };
-            if runs_code && !is_read {
-                effects.lock().changed.has_called_code = true;
-            }
-            let reply = match effects.replay(recorded).await {
-                Some(reply) => reply,
-                None => {
-                    let frees = found.is_some_and(|found| found.frees);
-                    let reply = match is_read {
-                        true => self.send(call).await,
-                        false => self.write(call, &begun.write, frees, replayed_read, received).await,
-                    };
-                    if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
-                        observe(if is_read { Source::Read } else { Source::Write }, &reply);
-                    }
-                    reply
-                }
-            };
-            let reply =
-                reply.map_err(|error| if error.is(&ID_REUSED) { effects.conflict(&begun.write) } else { error });
-            self.counts().returned.add(expected, &reply);
-            if is_read {
-                effects.lock().pass.end_read(begun, request);
-            } else if let Err(error) = &reply {
-                let short_id = begun.write.short_id(&id, self.id_label());
-                effects.lock().pass.fail_write(begun, request, short_id, error);
-            }
-            reply
-        }))
-    }
-
-    /// Returns the key of a `cache.Set`. Any other call of `cache` is noted as a read.
-    fn note_cache_key(&self, call: &GuestCall) -> Option<Digest> {
-        #[derive(Deserialize)]
-        struct Keyed {
-            key: String,
-        }
-        if !call.service.eq_ignore_ascii_case(CACHE) {
-            return None;
-        }
-        let key = serde_json::from_str::<Keyed>(&call.json).ok().map(|keyed| digest(&keyed.key));
-        if call.endpoint.eq_ignore_ascii_case("Set") {
-            return key;
-        }
-        self.effects.lock().pass.cache_reads.push(key);
-        None
-    }
-
-    /// Sends a write once the journal has everything that led to it.
-    async fn write(
-        &self,
-        call: GuestCall,
-        write: &Write,
-        frees: bool,
-        replayed_read: Option<Time>,
-        received: Returned,
-    ) -> Result<StreamReply> {
-        if !self.effects.store_before_write(frees).await? {
-            return self.effects.stop(Stop::Overtaken).await;
-        }
-        if self.effects.is_misled() {
-            return self.effects.stop(Stop::Diverged).await;
-        }
-        let may_have_moved = write.key.is_empty() && self.effects.may_differ_from_older_attempt();
-        if may_have_moved && gateway(self.cx)?.ran_on_another_entity(call.clone()).await? {
-            return Err(self.effects.conflict(write));
-        }
-        received.check(self.cx, &call).await?;
-        outdated::check_replay(self.cx, &call, replayed_read).await?;
-        self.send(call).await
     }
 
     async fn send(&self, call: GuestCall) -> Result<StreamReply> {
@@ -455,6 +319,9 @@ impl GuestHost<'_, '_> {
             (StreamCall::Fetch { request, follows_redirects, has_more: true }, None) => {
                 check_fetch(self.effects.only_reads(), &request)?;
                 self.count()?;
+                if !self.effects.lock().pass.admits_unsafe_fetch(None) {
+                    return Ok(self.effects.stop(Stop::Diverged));
+                }
                 self.effects.lock().pass.add(Entry::Incomplete);
                 let length = request.headers.iter().find(|header| header.name == "content-length");
                 let length = length.and_then(|header| header.value.parse().ok());

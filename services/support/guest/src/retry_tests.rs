@@ -1,0 +1,383 @@
+//! Simulates code that handles the failures of a server. Its attempts are killed and their calls fail at random, while
+//! the server recovers and somebody edits the record. Each program must end correctly, or be stopped for good.
+
+use crate::attempts::Start;
+use crate::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report, SharedEngine, StreamCall};
+use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
+use crate::host::RETRY_AFRESH;
+use crate::http::{HttpRequest, HttpResponse};
+use crate::journal::entry::digest;
+use crate::journal::mutants::{ACTIVE, Mutant};
+use crate::journal::target::version;
+use crate::replies::{self, GuestService, Retriable};
+use crate::retries::is_final;
+use crate::run::Guest;
+use crate::settings::Settings;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use sdk::fetch::Fetched;
+use sdk::{Cx, Reason, Result, Sandbox, Service};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::{Poll, Waker};
+use wire::endpoint::property::Property;
+use wire::error::reasons::{ID_REUSED, NO_LEADER};
+use wire::{Endpoint, Outcome};
+
+/// A program, its edition, its allowed endings, and the mutants that it detects. An ending has the result, the record's
+/// status and the other effects. Some seed must reach the first ending.
+type Case = (&'static str, i32, &'static [&'static str], &'static [Mutant]);
+
+const REFUNDED: &[&str] = &["stopped new Debit Credit", "ok new Debit POST"];
+const EDIT_SURVIVES: &[&str] = &["stopped edited log POST", "ok edited log POST"];
+const CASES: &[Case] = &[
+    ("status", 0, &["ok sent POST"], &[Mutant::NeverBranch]),
+    ("status", 2027, &["ok sent POST"], &[]),
+    ("finally", 0, &["ok idle POST"], &[Mutant::NeverSupersede]),
+    ("second order", 0, &["stopped new orders POST", "ok new POST orders"], &[Mutant::BranchAnyWrite]),
+    ("other table", 0, &["ok new errors POST orders", "ok new POST orders"], &[]),
+    ("status and refund", 0, &["stopped error Credit POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
+    ("late read", 0, &["stopped sent POST", "ok sent POST"], &[Mutant::ReplayOverwrittenRead]),
+    ("waiting", 0, &["ok waiting Debit", "ok new Debit"], &[]),
+    ("own mark", 0, &["ok done Debit"], &[Mutant::SkipReadWrite]),
+    ("claim", 2027, &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
+    ("booked", 2027, &["stopped error POST", "ok booked POST"], &[Mutant::IgnoreLeftover]),
+    ("refund", 2027, REFUNDED, &[Mutant::IgnorePayments]),
+    ("timeout", 2027, REFUNDED, &[Mutant::RepeatTimeout]),
+    ("bad deploy", 2027, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::BypassPayment]),
+    ("edit", 2027, EDIT_SURVIVES, &[Mutant::NeverGuard, Mutant::GuardOnlyNewWrites]),
+    ("edit and increment", 2027, EDIT_SURVIVES, &[Mutant::HideEdit]),
+    ("backfill and increment", 2027, &["ok new log POST"], &[Mutant::ForgetGuard]),
+    ("adoption", 0, &["ok new log POST", "ok edited log POST"], &[Mutant::ForgetEdition]),
+    ("afresh poll", 0, &["ok ready Debit"], &[Mutant::RenewKeyed, Mutant::KeepUnkeyed]),
+    ("afresh payment", 0, &["stopped new Debit", "stopped new", "ok new Debit POST"], &[Mutant::EmptyAfterPayment]),
+    ("afresh refund", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::EmptyAfterPayment]),
+];
+const SEEDS: u64 = 60;
+/// The number of attempts after which there are no more faults.
+const CALM_FROM: u64 = 6;
+
+#[derive(Default)]
+struct State {
+    seed: u64,
+    draws: u64,
+    attempt: u64,
+    is_up: bool,
+    status: String,
+    version: i64,
+    effects: Vec<String>,
+    /// The body and the reply of each write, by its request id.
+    replies: BTreeMap<String, (String, Result<String>)>,
+}
+
+impl State {
+    fn strikes(&mut self, one_in: u8) -> bool {
+        self.draws += 1;
+        self.attempt < CALM_FROM && digest(&(self.seed, self.draws))[0].is_multiple_of(one_in)
+    }
+
+    fn answer(&mut self, call: GuestCall) -> Result<String> {
+        let request: Value = serde_json::from_str(&call.json).unwrap();
+        if call.endpoint == "Get" {
+            let job = if self.is_up { "ready" } else { "busy" };
+            let status = if request["table"] == "jobs" { job } else { &self.status };
+            return Ok(json!({"record": {"id": "a", "status": status}, "version": self.version}).to_string());
+        }
+        if let Some((body, reply)) = self.replies.get(&call.request_id) {
+            return if *body == call.json { reply.clone() } else { Err(ID_REUSED.refuse("reused")) };
+        }
+        let reply = self.write(&call.endpoint, &request).map(|()| json!({ "version": self.version }).to_string());
+        self.replies.insert(call.request_id, (call.json, reply.clone()));
+        reply
+    }
+
+    fn write(&mut self, endpoint: &str, request: &Value) -> Result<()> {
+        if endpoint != "Update" {
+            self.effects.push(request["table"].as_str().unwrap_or(endpoint).into());
+            return Ok(());
+        }
+        if ![0, self.version].contains(&version(&request["if_version"])) {
+            return Err(Reason::conflict("other_version").because("changed"));
+        }
+        self.version += 1;
+        if let Some(status) = request["record"]["status"].as_str() {
+            self.status = status.into();
+        }
+        Ok(())
+    }
+
+    /// Answers as a server with idempotency keys does.
+    fn serve(&mut self) -> u16 {
+        if self.is_up && self.effects.iter().all(|effect| effect != "POST") {
+            self.effects.push("POST".into());
+        }
+        if self.is_up { 200 } else { 503 }
+    }
+
+    fn edit(&mut self) {
+        self.status = "edited".into();
+        self.version += 1;
+    }
+}
+
+#[derive(Clone, Default)]
+struct World(Arc<Mutex<State>>);
+
+impl GuestService for World {
+    const NAME: &'static str = "simulated";
+}
+
+fn require(holds: bool) -> Result<()> {
+    holds.then_some(()).ok_or_else(|| NO_LEADER.refuse("the code has thrown"))
+}
+
+/// The calls from which the programs are made.
+struct Code<'a>(&'a dyn Host);
+
+impl Code<'_> {
+    async fn call(&self, service: &str, endpoint: &str, request: Value, key: &str) -> Result<Value> {
+        let json = request.to_string();
+        let call = HostCall::Call { service: service.into(), endpoint: endpoint.into(), json, key: key.into() };
+        Ok(serde_json::from_slice(&self.0.call(call).await?.body.0).unwrap())
+    }
+
+    async fn status(&self, table: &str) -> Result<String> {
+        let reply = self.call("db", "Get", json!({"table": table, "id": "a"}), "").await?;
+        Ok(reply["record"]["status"].as_str().unwrap().into())
+    }
+
+    async fn update(&self, mut request: Value) -> Result<()> {
+        request["table"] = "orders".into();
+        request["id"] = "a".into();
+        self.call("db", "Update", request, "").await.map(drop)
+    }
+
+    async fn set(&self, status: &str) -> Result<()> {
+        self.update(json!({"record": {"status": status}})).await
+    }
+
+    async fn create(&self, table: &str, is_sent: bool) -> Result<()> {
+        self.call("db", "Create", json!({"table": table, "record": {"sent": is_sent}}), "").await.map(drop)
+    }
+
+    async fn pay(&self, endpoint: &str, key: &str) -> Result<()> {
+        self.call("wallet", endpoint, json!({}), key).await.map(drop)
+    }
+
+    fn request() -> HttpRequest {
+        HttpRequest::post_json("https://carrier.example/".into(), String::from("{}"))
+    }
+
+    async fn post(&self) -> bool {
+        self.0.call(HostCall::Fetch(Code::request())).await.unwrap().status == 200
+    }
+
+    /// Gives the request up unless the server is up and responds at once.
+    async fn post_with_timeout(&self, is_up: bool) -> bool {
+        let fetch = StreamCall::Fetch { request: Code::request(), follows_redirects: true, has_more: false };
+        let response = self.0.stream(1, fetch);
+        let is_sent = is_up && response.now_or_never().is_some();
+        self.0.stream(1, StreamCall::Close).await.unwrap();
+        is_sent
+    }
+
+    /// Runs a program that begins with a fetch, and records how that has ended.
+    async fn record_result(&self, name: &str) -> Result<()> {
+        let is_sent = self.post().await;
+        match name {
+            "second order" => self.create("orders", is_sent).await?,
+            "other table" => self.create(if is_sent { "orders" } else { "errors" }, true).await?,
+            _ => self.set(if is_sent { "sent" } else { "error" }).await?,
+        }
+        match name {
+            "finally" => self.set("idle").await?,
+            "late read" => self.set(&self.status("orders").await?).await?,
+            "status and refund" if !is_sent => self.pay("Credit", "").await?,
+            _ => {}
+        }
+        require(is_sent)
+    }
+
+    async fn run(&self, name: &str, is_up: bool) -> Result<()> {
+        if name.starts_with("afresh") {
+            self.call(RETRY_AFRESH, "", json!({}), "").await?;
+        }
+        match name {
+            "waiting" if self.status("jobs").await? == "ready" => self.pay("Debit", "").await,
+            "waiting" => self.set("waiting").await.and(require(false)),
+            "own mark" if self.status("orders").await? == "done" => Ok(()),
+            "own mark" => {
+                self.set("done").await?;
+                require(is_up)?;
+                self.pay("Debit", "").await
+            }
+            "booked" => {
+                self.set("booked").await?;
+                if self.post().await { Ok(()) } else { self.set("error").await.and(require(false)) }
+            }
+            "claim" => {
+                self.update(json!({"record": {"status": "claimed"}, "where": "status == 'new'"})).await?;
+                if self.post().await { Ok(()) } else { self.set("new").await.and(require(false)) }
+            }
+            "refund" | "timeout" | "bad deploy" | "afresh refund" => {
+                let key = if name == "afresh refund" { "order" } else { "" };
+                self.pay("Debit", key).await?;
+                let is_sent = match name {
+                    "timeout" => self.post_with_timeout(is_up).await,
+                    "bad deploy" => is_up && self.post().await,
+                    _ => self.post().await,
+                };
+                if is_sent { Ok(()) } else { self.pay("Credit", key).await.and(require(false)) }
+            }
+            "edit" | "edit and increment" | "backfill and increment" | "adoption" => {
+                let status = self.status("orders").await?;
+                self.create("log", false).await?;
+                require(self.post().await)?;
+                if name.ends_with("increment") {
+                    self.update(json!({"increment": {"sent": 1}})).await?;
+                }
+                self.set(&status).await
+            }
+            "afresh poll" => {
+                self.pay("Debit", "order").await?;
+                let status = self.status("jobs").await?;
+                self.set(&status).await?;
+                require(status == "ready")
+            }
+            "afresh payment" => {
+                self.pay("Debit", "").await?;
+                require(self.post().await)
+            }
+            _ => self.record_result(name).await,
+        }
+    }
+}
+
+impl World {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+
+    /// May lose the node, so that the attempt never goes on, or fail the call.
+    async fn fault(&self, outcome: Outcome) -> Result<()> {
+        if self.lock().strikes(16) {
+            std::future::pending::<()>().await;
+        }
+        if self.lock().strikes(16) { Err(NO_LEADER.refuse("lost").with_outcome(outcome)) } else { Ok(()) }
+    }
+}
+
+impl Engine for World {
+    fn run<'a>(&'a self, program: &'a Program, _: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
+        Box::pin(async move {
+            let is_up = self.lock().is_up;
+            let result = Code(host).run(&program.digest, is_up).await.map_err(|error| Failure::Threw(error.detail));
+            Report { result: result.map(|()| HttpResponse::json(200, "{}")), logs: vec![] }
+        })
+    }
+}
+
+impl Gateway for World {
+    fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
+        let world = self.clone();
+        Box::pin(async move {
+            world.fault(Outcome::NotRun).await?;
+            let reply = world.lock().answer(call);
+            world.fault(Outcome::Unknown).await.and(reply)
+        })
+    }
+
+    fn writes(&self, _: &str, endpoint: &str) -> bool {
+        endpoint != "Get"
+    }
+
+    fn endpoint(&self, service: &str, _: &str) -> Option<Endpoint> {
+        let mut command = Endpoint::of::<Start<World>>();
+        command.table_properties = if service == "wallet" { &[Property::SpendsMoney] } else { &[] };
+        Some(command)
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+async fn attempt(cx: &Cx, program: &str, edition: i32) -> Result<HttpResponse> {
+    let context = &Context { request_id: Invoker::Trigger.request_id("one"), ..Context::default() };
+    let (settings, code) = (Settings::default().edition(edition), || async { Ok(vec![]) }.boxed());
+    let guest = &Guest { label: "guest".into(), settings: &settings, digest: program, code: &code };
+    Retriable::<World>::new(cx, "guest", context)
+        .for_trigger()
+        .run(|effects| async move { guest.run_recording(cx, context, HttpRequest::default(), &effects).await.result })
+        .await
+}
+
+/// Returns the ending of a program.
+fn simulate(program: &str, mut edition: i32, seed: u64) -> String {
+    let world = World(Arc::new(Mutex::new(State { seed, status: "new".into(), version: 1, ..State::default() })));
+    let sandbox = Sandbox::new(replies::declare::<World>(Service::new(World::NAME, "")));
+    sandbox.provide(Arc::new(SharedEngine(Arc::new(world.clone()))));
+    sandbox.provide(Arc::new(SharedGateway(Arc::new(world.clone()))));
+    let server = world.clone();
+    sandbox.answer_fetches(move |fetch| {
+        Ok(Fetched { status: server.lock().serve(), headers: vec![], body: vec![], url: fetch.url.clone() })
+    });
+    let recovers_at = seed % 3;
+    let edited_at = recovers_at + seed % 2;
+    let mut result = "stuck";
+    // Attempts go on after a final error, as a caller's retries and replays of a dead letter do.
+    for number in 0..CALM_FROM + 3 {
+        world.lock().attempt = number;
+        world.lock().is_up = number >= recovers_at;
+        match program {
+            "edit" | "edit and increment" if number == edited_at => world.lock().edit(),
+            "backfill and increment" if number == recovers_at => world.lock().version += 1,
+            "adoption" if number == recovers_at => {
+                world.lock().edit();
+                edition = 2027;
+            }
+            _ => {}
+        }
+        let cx = sandbox.cx();
+        let mut running = Box::pin(attempt(&cx, program, edition));
+        // A stop takes effect at the second poll.
+        let mut polls = (0..20).map(|_| running.poll_unpin(&mut std::task::Context::from_waker(Waker::noop())));
+        match polls.find(Poll::is_ready) {
+            Some(Poll::Ready(Ok(_))) => result = "ok",
+            Some(Poll::Ready(Err(error))) if is_final(&error) => result = "stopped",
+            _ => {}
+        }
+    }
+    let state = world.lock();
+    format!("{result} {} {}", state.status, state.effects.join(" ")).trim_end().into()
+}
+
+#[test]
+fn code_that_handles_a_failure_ends_correctly_or_is_stopped() {
+    let mut wrong = BTreeMap::new();
+    for (program, edition, allowed, _) in CASES {
+        let endings: Vec<String> = (0..SEEDS).map(|seed| simulate(program, *edition, seed)).collect();
+        if !endings.iter().any(|ending| ending == allowed[0]) {
+            wrong.insert(format!("{program} never ended with {}", allowed[0]), 0);
+        }
+        for (seed, ending) in endings.iter().enumerate().filter(|(_, ending)| !allowed.contains(&ending.as_str())) {
+            wrong.insert(format!("{program} ended with {ending}"), seed);
+        }
+    }
+    assert!(wrong.is_empty(), "wrong endings, each with a seed: {wrong:#?}");
+}
+
+#[test]
+fn the_mutant_of_each_rule_for_retries_is_detected() {
+    let mut undetected = vec![];
+    for (program, edition, allowed, mutants) in CASES {
+        for mutant in *mutants {
+            ACTIVE.set(Some(*mutant));
+            if (0..10 * SEEDS).all(|seed| allowed.contains(&simulate(program, *edition, seed).as_str())) {
+                undetected.push(*mutant);
+            }
+        }
+    }
+    assert_eq!(undetected, []);
+}

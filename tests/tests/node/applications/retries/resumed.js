@@ -1,0 +1,43 @@
+/* global commons */
+
+const order = { table: "shop/orders", id: "a" };
+const price = { id: "ann", amount: 1, reference: "order" };
+const note = (text) => commons.db.create({ table: "shop/notes", record: { text } });
+
+async function post(path = "", signal = undefined) {
+  const { ok } = await fetch(`https://server.example/${path}`, { method: "POST", signal });
+  if (!ok) throw new Error("the server has failed");
+}
+
+async function refundUnless(deliver) {
+  await commons.wallet.debit(price);
+  await deliver().catch(async (error) => {
+    await commons.wallet.credit(price);
+    throw error;
+  });
+}
+
+async function afterRead(write) {
+  await commons.db.read({ table: order.table });
+  await note("sending");
+  await post();
+  await write();
+}
+
+const sent = { op: "update", id: order.id, record: { status: "sent" } };
+const tasks = {
+  abort: () => refundUnless(() => post("", AbortSignal.timeout(1000))),
+  race: () => refundUnless(() => Promise.race([post(), new Promise((_, reject) => setTimeout(reject, 1000, new Error("late")))])),
+  batch: () => afterRead(() => commons.db.batch({ table: order.table, writes: [sent] })),
+  transact: () => afterRead(() => commons.db.transact({ database: "shop", writes: [{ ...sent, table: "orders" }, { ...sent, ...order }] })),
+  parallel: () => afterRead(() => Promise.all([{ status: "sent" }, { n: 1 }].map((record) => commons.db.update({ ...order, record })))),
+  delete: () => afterRead(() => commons.db.delete(order)),
+  increment: () => afterRead(() => commons.db.update({ ...order, increment: { n: 1 } })),
+  async charge() {
+    await post("charge");
+    await note("charged");
+    await post();
+  },
+};
+
+export const resumed = ({ body }) => tasks[body.task]().then(() => ({}));
