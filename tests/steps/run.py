@@ -27,7 +27,7 @@ def join(modules: list[str], main: str) -> str:
 def judge(binary: Path, edition: int, **selection: Any) -> dict[str, Any]:
     """Returns the result of the test for a selection of cases."""
     with tempfile.TemporaryDirectory() as project:
-        key = "" if edition == 4026 else f"edition = {edition}\n"
+        key = "" if edition == 2026 else f"edition = {edition}\n"
         Path(project, "commons.toml").write_text(key + (HERE / "commons.toml").read_text())
         Path(project, "code.js").write_text(join(["body.js"], "code.js"))
         constant = f"const selection = {json.dumps(selection | {'edition': edition})};\n"
