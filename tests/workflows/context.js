@@ -2,7 +2,15 @@
 
 import { programs } from "./programs.js";
 
-/** @typedef {{ id: string, program: string, at: Record<string, number>, isChild?: boolean, carried?: unknown }} Input */
+/**
+ * @typedef {object} Input
+ * @property {string} id
+ * @property {string} program
+ * @property {Record<string, number>} at The time of each instant.
+ * @property {boolean} marksCleanup Whether compensations have `cancellable: false`.
+ * @property {boolean} [isChild]
+ * @property {unknown} [carried]
+ */
 /** @typedef {{ name: string, value: unknown, reading: [number, number] }} Effect */
 /**
  * @typedef {object} Platform
@@ -21,6 +29,8 @@ const CHECKPOINT_ROWS = 8;
 export class Context {
   /** The time and the random number that the program saw before each step. @type {Record<string, [number, number]>} */
   readings = {};
+  /** The options of every step, sleep, wait and child. @type {{ cancellable?: boolean }} */
+  marks = {};
 
   /** @param {Input} input @param {Platform} platform */
   constructor(input, platform) {
@@ -28,7 +38,14 @@ export class Context {
     this.platform = platform;
     this.flow = platform.flow;
     this.abandonWaits = platform.abandonWaits;
-    this.compensate = platform.compensate;
+  }
+
+  /** Runs work that no cancellation should stop. @param {(cleanup: Context) => Promise<unknown>} work */
+  compensate(work) {
+    const cleanup = new Context(this.input, this.platform);
+    cleanup.readings = this.readings;
+    if (this.input.marksCleanup) cleanup.marks = { cancellable: false };
+    return this.platform.compensate(() => work(cleanup));
   }
 
   /** @param {string} instant */
@@ -38,12 +55,13 @@ export class Context {
 
   /** @param {string} instant @returns {Promise<string>} */
   sleep(instant) {
-    return this.flow.sleep(instant, new Date(this.input.at[instant])).then(() => instant);
+    const options = this.marks.cancellable === false ? [this.marks] : [];
+    return this.flow.sleep(instant, new Date(this.input.at[instant]), ...options).then(() => instant);
   }
 
-  /** @param {string} signal @param {string} [instant] When it times out. @returns {Promise<unknown>} */
+  /** @param {string | string[]} signal @param {string} [instant] When it times out. @returns {Promise<unknown>} */
   wait(signal, instant) {
-    return this.flow.waitFor(signal, instant ? { timeout: this.secondsUntil(instant) } : {});
+    return this.flow.waitFor(signal, instant ? { timeout: this.secondsUntil(instant), ...this.marks } : this.marks);
   }
 
   /**
@@ -64,12 +82,12 @@ export class Context {
       return value;
     };
     const retries = retriedAt ? { retries: 1, backoff: this.secondsUntil(retriedAt) } : { retries: 0 };
-    return this.flow.step(name, work, { ...retries, ...options, timeout: lastsUntil && "15m" });
+    return this.flow.step(name, work, { ...retries, ...options, ...this.marks, timeout: lastsUntil && "15m" });
   }
 
   /** Runs the program's `child` as a child run. */
   async child() {
-    return (await this.flow.child("child", "model", { ...this.input, isChild: true })).value;
+    return (await this.flow.child("child", "model", { ...this.input, isChild: true }, this.marks)).value;
   }
 
   /** Fails the run at the instant `failure`, until it is retried. */

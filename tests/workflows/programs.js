@@ -6,7 +6,8 @@
 /** @typedef {import("./context.js").Context} Context */
 /**
  * @typedef {object} Program
- * @property {"race" | "branches" | "sequence" | "saga" | "alone"} family It selects the operations that the program meets.
+ * @property {"race" | "branches" | "sequence" | "saga" | "alone" | "list" | "open" | "cleanup" | "charged"} family
+ *   It selects the operations that the program meets.
  * @property {string[]} chains
  * @property {(c: Context) => Promise<unknown>} run
  * @property {(c: Context) => Promise<unknown>} [child]
@@ -185,7 +186,7 @@ const saga = (work, refund, end) => async (c) => {
   try {
     return await work(c);
   } catch (error) {
-    await c.compensate(() => refund(c));
+    await c.compensate(refund);
     return end(error);
   }
 };
@@ -201,7 +202,7 @@ for (const [failure, fail] of Object.entries(failures)) {
 for (const [name, cancellable] of Object.entries({ refund: true, "protected refund": false })) {
   add("saga", `${name} in an if`, ["timeout refunded", "a1"], async (c) => {
     if (await c.wait("a", "timeout")) return c.step("ship");
-    return c.compensate(() => c.step("refund", null, { retriedAt: "refunded", cancellable }));
+    return c.compensate((cleanup) => cleanup.step("refund", null, { retriedAt: "refunded", cancellable }));
   });
 }
 
@@ -209,7 +210,7 @@ add("saga", "finally after a slow step", ["a1", "shipped"], async (c) => {
   try {
     return await c.step("ship", await c.wait("a"), { lastsUntil: "shipped" });
   } finally {
-    await c.compensate(() => c.step("unlock"));
+    await c.compensate((cleanup) => cleanup.step("unlock"));
   }
 });
 
@@ -223,3 +224,107 @@ add("alone", "handler sets the input of a child", ["rival resume", "timeout resu
   await c.sleep("resume");
   await c.flow.child("child", "model", { ...c.input, carried, isChild: true });
 }, (c) => c.step("record", c.input.carried));
+
+add("list", "list with a timeout", ["a1", "b1", "timeout"], async (c) => c.step("first", await c.wait(["a", "b"], "timeout")));
+
+add("list", "list after early signals", ["resume", "a1", "b1"], async (c) => {
+  await c.sleep("resume");
+  return [await c.wait(["a", "b"]), await c.wait(["a", "b"])];
+});
+
+add("list", "list in a loop", ["first second", "a1", "b1"], async (c) => {
+  for (const instant of ["first", "second"]) await c.step(instant, await c.wait(["a", "b"], instant));
+});
+
+add("list", "list beside a wait", ["a1 a2", "b1"], (c) => Promise.all([c.wait(["b", "a"]), c.wait("a")]));
+
+add("list", "list, awaited again", ["rival resume", "timeout", "b1"], async (c) => {
+  const answer = c.wait(["a", "b"], "timeout");
+  await c.step("winner", await Promise.race([answer, c.sleep("rival")]));
+  await c.sleep("resume");
+  return answer;
+});
+
+// Only edition 2027 defines what the programs from here on do.
+
+add("open", "handler sets a flag", ["rival", "a1", "b1"], async (c) => {
+  let isStopped = false;
+  await Promise.race([c.wait("a").then(() => (isStopped = true)), c.sleep("rival")]);
+  await c.wait("b");
+  if (!isStopped) await c.step("charge");
+});
+
+/** @type {Record<string, (promises: Promise<unknown>[]) => Promise<unknown>>} */
+const races = {
+  race: (promises) => Promise.race(promises),
+  "new Promise": (promises) => new Promise((resolve, reject) => promises.forEach((promise) => promise.then(resolve, reject))),
+};
+
+for (const [name, firstOf] of Object.entries(races)) {
+  add("open", `${name} of two waits in a loop`, ["a1 a2", "b1"], async (c) => {
+    for (const round of ["first", "second"]) await c.step(round, await firstOf([c.wait("a"), c.wait("b")]));
+  });
+}
+
+for (const [name, [first, second]] of Object.entries({ "list after a wait": ["b", ["a", "b"]], "wait after a list": [["a", "b"], "b"] })) {
+  add("open", `${name}, error caught`, ["rival", "a1", "b1"], async (c) => {
+    await Promise.race([c.wait(first), c.sleep("rival")]);
+    try {
+      return await c.wait(second);
+    } catch {
+      return c.step("fallback");
+    }
+  });
+}
+
+add("open", "unused signals", ["a1 a2", "b1"], (c) => c.wait("b"));
+
+for (const fails of [true, false]) {
+  add("cleanup", `optional step ${fails ? "fails" : "succeeds"}`, ["reserved"], async (c) => {
+    await c.step("optional", null, { fails }).catch(() => {});
+    await c.step("reserve", null, { retriedAt: "reserved" });
+    await c.step("charge");
+    return c.step("ship");
+  });
+}
+
+for (const option of ["retriedAt", "lastsUntil"]) {
+  add("cleanup", `loop catches each error, ${option}`, ["first second third"], async (c) => {
+    for (const instant of ["first", "second", "third"]) await c.step(instant, null, { [option]: instant }).catch(() => {});
+  });
+}
+
+/** @type {Record<string, (c: Context, month: string) => Promise<unknown>>} */
+const months = {
+  "in advance": (c, month) => c.step(`bill ${month}`).then(() => c.sleep(month)),
+  "in arrears": (c, month) => c.sleep(month).then(() => c.step(`bill ${month}`)),
+};
+
+for (const [name, bill] of Object.entries(months)) {
+  add("cleanup", `billing ${name} with a catch`, ["first second third"], async (c) => {
+    for (const month of ["first", "second", "third"]) await bill(c, month).catch(() => {});
+  });
+}
+
+add("cleanup", "billing that restarts", ["first"], async (c) => {
+  if (c.input.carried) return c.step("bill");
+  await c.sleep("first").catch(() => {});
+  return c.flow.restart({ ...c.input, carried: true });
+});
+
+add("cleanup", "retried cleanup in finally", ["a1 refunded b1"], async (c) => {
+  await c.wait("a").finally(() => c.compensate(refunds.retried));
+  return c.step("ship", await c.wait("b"));
+});
+
+add("cleanup", "cleanup in two branches", ["a1", "b1 refunded"], (c) => {
+  const left = saga((c) => c.wait("a"), (c) => c.step("release"), endings.rethrown);
+  const right = saga((c) => c.wait("b"), refunds.slow, endings.rethrown);
+  return Promise.all([left(c), right(c)]);
+});
+
+/** @type {(refund: Program["run"]) => Program["run"]} */
+const purchase = (refund) => saga((c) => c.step("charge").then(() => c.wait("a")), refund, endings.rethrown);
+add("cleanup", "cleanup waits for a signal", ["a1 timeout", "b1"], purchase(async (c) => c.step("refund", await c.wait("b", "timeout"))));
+add("cleanup", "cleanup in a child", ["a1 refunded"], purchase((c) => c.child()), refunds.retried);
+add("charged", "failed after a charge", ["undo b1 retry"], purchase((c) => c.step("refund")));

@@ -14,7 +14,7 @@ function body(flow, input) {
     now: () => Date.now(),
     send: (effect) => fetch(`https://effects.example/${input.id}`, { method: "POST", body: JSON.stringify(effect) }),
     delay: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-    // A workflow has no way to declare these two, so the engine must get them right by itself.
+    // Only the reference needs these two. Under edition 2026, the engine must get them right by itself.
     abandonWaits() {},
     compensate: (work) => work(),
   });

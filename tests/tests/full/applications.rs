@@ -35,3 +35,8 @@ fn a_checkout_and_a_loop_of_payments_write_once_without_keys() -> Result<()> {
 fn workflows_act_like_ordinary_promises_in_every_order() -> Result<()> {
     tests::applications::check_model_of_workflows(&["--full"])
 }
+
+#[test]
+fn workflows_follow_the_rules_of_the_edition_in_every_order() -> Result<()> {
+    tests::applications::check_model_of_workflows(&["--edition", "2027", "--full"])
+}

@@ -107,6 +107,11 @@ fn workflows_act_like_ordinary_promises_in_a_sample_of_orders() -> Result<()> {
 }
 
 #[test]
+fn workflows_follow_the_rules_of_the_edition_in_a_sample_of_orders() -> Result<()> {
+    tests::applications::check_model_of_workflows(&["--edition", "2027"])
+}
+
+#[test]
 fn code_waits_for_a_closed_table_or_answers_503() -> Result<()> {
     check_passes(&path("tests/tests/node/applications/closed_table"), 1)
 }
