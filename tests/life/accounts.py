@@ -124,7 +124,7 @@ def push_after_restore(shop: Shop) -> None:
     oldest_title = min(oracle.head.oldest_title, shop.backup.oracle.live.oldest_title)
     release = replace(oracle.head, oldest_title=oldest_title)
     made = pushes.commit(shop, release)
-    result = pushes.run(shop, "push", "--prune", "--rerun")
+    result = pushes.try_push(shop, shop.backup.oracle.live, release, "--rerun")
     # The push names the secrets of the migrations that it will not repeat by itself.
     for _ in release.migrations:
         named = migration_secrets(shop) & set(re.findall(r"[\w/-]+", result.output))
@@ -132,7 +132,7 @@ def push_after_restore(shop: Shop) -> None:
             break
         for key in named:
             shop.account.call("secret.Delete", key=key)
-        result = pushes.run(shop, "push", "--prune", "--rerun")
+        result = pushes.try_push(shop, shop.backup.oracle.live, release, "--rerun")
     require(result.code == 0, "a push after a restore failed", result.output)
     oracle.head = release
     oracle.releases = [release]

@@ -30,8 +30,8 @@ def send(shop: Shop, order: Order, name: str) -> Reply:
             field = f"title{max(release.oldest_title for release in shop.serving())}"
             edit = {"table": "shop/orders", "id": str(n), "record": {field: f"Edited {n}"}}
             return shop.account.send("db.Update", edit, f"{key}-{field}")
-        case "dispatch":
-            return call_function(shop, "dispatch", key, n=n, wait=order.wait)
+        case "dispatch" | "subscribe":
+            return call_function(shop, name, key, n=n, wait=order.wait)
         case "function":
             return call_function(shop, "pay", key, n=n)
         case "visitor":
@@ -112,6 +112,16 @@ def retry_runs(shop: Shop, name: str, causes: set[str]) -> list[Any]:
     return runs
 
 
+def retry_subscriptions(shop: Shop) -> list[Any]:
+    """A failed run of edition 2027 stays, and needs no `force` at any age."""
+    if not shop.oracle.has_subscriptions():
+        return []
+    runs = shop.account.items("workflow.List", "runs", name="failing", status="failed")
+    for run in runs:
+        shop.account.call("workflow.Retry", name="failing", id=run["id"])
+    return runs
+
+
 def is_mail_overdue(shop: Shop, order: Order) -> bool:
     """The package lists a mail that has waited for a week, as in a suspension or when jumps stretch its attempts."""
     was_held = "suspend" in order.met or shop.is_refused({"n": order.n, "carrier": "mail"})
@@ -156,4 +166,9 @@ CARRIERS = [
     Carrier("once", "dispatch", lambda shop: retry_runs(shop, "once", UNKNOWN_OUTCOMES)),
     Carrier("timer", "dispatch"),
     Carrier("mail", "dispatch", resend_mail),
+    Carrier("patient", "subscribe"),
+    Carrier("failing", "subscribe", retry_subscriptions),
+    Carrier("cancelled", "subscribe"),
+    Carrier("welcome", "subscribe"),
+    Carrier("trial", "subscribe"),
 ]

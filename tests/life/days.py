@@ -16,10 +16,12 @@ JUMP_MAX = 6 * DAY
 BACK_OFF = HOUR + 5 * MINUTE
 
 
-def place(shop: Shop, wait: int = 0, is_sale: bool = False) -> None:
+def place(shop: Shop, wait: int = 0, is_sale: bool = False) -> Order:
     order = Order(next(shop.numbers), shop.clock.now(), wait, is_sale, met={shop.step, f"during-{shop.step}"})
+    order.has_edition = all(release.has_edition for release in shop.serving())
     shop.oracle.orders[order.n] = order
     send_requests(shop, order)
+    return order
 
 
 def send_requests(shop: Shop, order: Order) -> None:

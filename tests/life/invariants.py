@@ -12,6 +12,7 @@ from shop import CALLERS, Account, Shop
 
 # No end user may read or write this value.
 MARKED = "marked"
+WITH_DEPOSITS = [*CALLERS, "trigger", "patient", "failing", "cancelled", "welcome"]
 
 
 def wallet(account: Account) -> list[Line]:
@@ -29,7 +30,7 @@ def check_lines(shop: Shop) -> list[tuple[Order, str]]:
         order, carrier = orders[line["n"]], line["carrier"]
         if counts[order.n, carrier, "deposit" in line] > 1:
             shop.report(order, carrier, "repeated", line)
-        if carrier in [*CALLERS, "trigger"] and not counts[order.n, carrier, True]:
+        if carrier in WITH_DEPOSITS and not counts[order.n, carrier, True]:
             shop.report(order, carrier, "lost deposit", line)
         for name, value in order.values().items():
             if line.get(name, value) != value:
@@ -38,7 +39,7 @@ def check_lines(shop: Shop) -> list[tuple[Order, str]]:
         (order, carrier.name)
         for order in orders.values()
         for carrier in CARRIERS
-        if not order.is_sale and carrier.request in order.acknowledged and not counts[order.n, carrier.name, False]
+        if order.has_promised(carrier.request) and not counts[order.n, carrier.name, False]
     ]
 
 

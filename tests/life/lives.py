@@ -78,6 +78,20 @@ def waits() -> list[str]:
     ]
 
 
+def code() -> list[str]:
+    """Runs are upgraded, and the work of subscriptions waits through a night, an operation or more than a month."""
+    return [
+        f"{WITH_EDITION} order upgrade-runs order rollback:required",
+        f"{WITH_EDITION} order backup upgrade-runs restore-account upgrade-runs move",
+        "order adopt-edition order upgrade-runs convert",
+        "subscribe night",
+        "subscribe backup night restore-account",
+        "subscribe move night",
+        "subscribe crash suspend",
+        "subscribe:45d",
+    ]
+
+
 def year() -> list[str]:
     """Releases are killed again and again under steady writes to a large table, and then arrive all in one push."""
     kills = "@2,6,12,20,30,42"
@@ -114,13 +128,14 @@ def random_life(seed: int) -> str:
 
 
 def sample(seed: int) -> list[str]:
-    """Six pairs that have each operation once, half of them under the edition, and one killed operation."""
+    """Six pairs that have each operation once, half of them under the edition, a killed operation and a night."""
     chance = random.Random(seed)
     others = [name for name in OPERATIONS if name != "adopt-edition"]
     operations = chance.sample(others, len(others))
     lives = list(map(pair, operations[::2], operations[1::2]))
     killed = chance.choice(stops()).replace("@each", f"@{chance.randint(3, 8)}")
-    return [*with_edition(lives[:3]), f"{lives[3]} adopt-edition", *lives[4:], killed]
+    night = "order:10h subscribe upgrade-runs night"
+    return [*with_edition([*lives[:3], night]), f"{lives[3]} adopt-edition", *lives[4:], killed]
 
 
 # Each takes the seed. For `kills`, the runner replaces `@each` with the number of each write in turn.
@@ -130,7 +145,8 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "stops": lambda _: stops(),
     "kills": lambda _: stops(),
     "undoing": lambda _: undoing(),
-    "edition": lambda _: with_edition(pairs() + stops() + undoing()),
+    "code": lambda _: code(),
+    "edition": lambda _: code() + with_edition(pairs() + stops() + undoing()),
     "waits": lambda _: waits(),
     "year": lambda _: year(),
     "exceptions": lambda _: sorted({row.life for row in exceptions.ROWS}),

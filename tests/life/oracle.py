@@ -35,10 +35,16 @@ class Order:
     generation: int = 0
     # The operations and incidents that have happened since it was placed.
     met: set[str] = field(default_factory=set)
+    # Whether the project had edition 2027 when it was placed.
+    has_edition: bool = False
 
     @property
     def due(self) -> float:
         return self.placed + self.wait
+
+    def has_promised(self, request: str) -> bool:
+        """Returns whether the carriers that a request starts owe it their lines."""
+        return request in self.acknowledged and not (self.is_sale and request == "place")
 
     def values(self) -> dict[str, Any]:
         """Returns what each of its lines must say."""
@@ -72,6 +78,9 @@ class Oracle:
     @property
     def live(self) -> Release:
         return self.releases[-1]
+
+    def has_subscriptions(self) -> bool:
+        return any("subscribe" in order.acknowledged for order in self.orders.values())
 
     def placed(self) -> list[Order]:
         return [order for order in self.orders.values() if "place" in order.acknowledged]

@@ -1,15 +1,18 @@
-"""The operations of a developer who follows the manual, and who never passes `--force`."""
+"""The operations of a developer who follows the manual, and passes `--force` only as `try_push` describes."""
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import command
 import days
 import invariants
+import pins
 from clock import wait_while
 from oracle import require
 from release import Release, files, script
@@ -51,6 +54,36 @@ def run(shop: Shop, verb: str, *flags: str) -> command.Result:
     return command.run(shop.cluster, args, shop.interference, lambda: probe(shop))
 
 
+def require_unchanged(shop: Shop, before: dict[str, Any], verb: str, result: command.Result) -> None:
+    changed = [name for name, now in invariants.definitions(shop.account).items() if now != before[name]]
+    require(not changed, f"a refused {verb} changed the account", f"{changed}\n{result.output}")
+
+
+def flags_of(shop: Shop, release: Release) -> list[str]:
+    """A consumer that comes back must get the events that have waited for it."""
+    may_come_back = release.has_edition and release.consumer > shop.oracle.live.consumer
+    return ["--prune", *(["--waiting-events", "deliver"] if may_come_back else [])]
+
+
+def try_push(shop: Shop, old: Release, release: Release, *more: str) -> command.Result:
+    """Pushes to a database that has the release `old`.
+
+    A push cannot know which fields pinned runs use. If they are its only objection, and the developer knows that they
+    use none of those that change, the push is forced and the runs are upgraded.
+    """
+    flags = [*flags_of(shop, release), *more]
+    if not pins.may_be_overridden(shop, old, release):
+        return run(shop, "push", *flags)
+    before = invariants.definitions(shop.account)
+    result = run(shop, "push", *flags)
+    if pins.are_only_objection(result):
+        require_unchanged(shop, before, "push", result)
+        result = run(shop, "push", *flags, "--force")
+        if result.code == 0:
+            pins.upgrade_safely(shop)
+    return result
+
+
 def attempt(shop: Shop, verb: str, *flags: str) -> bool:
     """Runs a command that may be refused, and repeats it after a kill. Returns whether it has succeeded."""
     before = invariants.definitions(shop.account)
@@ -64,8 +97,7 @@ def attempt(shop: Shop, verb: str, *flags: str) -> bool:
         require(result.code in (0, None), f"an interrupted {verb} cannot be finished", result.output)
     if result.code != 0:
         require(result.code in (1, 2), f"a {verb} crashed", result.output)
-        changed = [name for name, now in invariants.definitions(shop.account).items() if now != before[name]]
-        require(not changed, f"a refused {verb} changed the account", f"{changed}\n{result.output}")
+        require_unchanged(shop, before, verb, result)
     return result.code == 0
 
 
@@ -87,16 +119,17 @@ def conclude(shop: Shop) -> None:
 
 
 def push(shop: Shop, release: Release) -> bool:
-    """Pushes a release. It may be refused only if it changes code whose waiting work has copies of records."""
+    """Pushes a release. It may be refused only for waiting work with copies of records, or for runs that it breaks."""
     oracle, live = shop.oracle, shop.oracle.live
     # A rename stays declared until the account has received it.
     release = replace(release, oldest_title=min(release.oldest_title, live.form.title))
     made = commit(shop, release)
     intend(shop, release)
-    if (release.workflows, release.trigger) != (live.workflows, live.trigger):
-        is_done = attempt(shop, "push", "--prune")
+    changes_readers = (release.workflows, release.trigger) != (live.workflows, live.trigger)
+    if changes_readers or (pins.are_endangered(shop, live, release) and pins.exist(shop)):
+        is_done = attempt(shop, "push", *flags_of(shop, release))
     else:
-        while (result := run(shop, "push", "--prune")).code is None:
+        while (result := try_push(shop, live, release)).code is None:
             pass
         require(result.code == 0, "a valid push failed", result.output)
         is_done = True
@@ -112,7 +145,7 @@ def push_broken(shop: Shop, release: Release) -> str:
     """Pushes a release that must fail its checks, uses the application afterwards, and returns the push's output."""
     commit(shop, release)
     intend(shop, release)
-    while (result := run(shop, "push", "--prune")).code is None:
+    while (result := try_push(shop, shop.oracle.live, release)).code is None:
         pass
     require(result.code == 1, "a broken release was not rejected", result.output)
     shop.intended = None
@@ -135,16 +168,16 @@ def release_change(shop: Shop, variant: str, release: Release) -> bool:
     return push(shop, release)
 
 
-def update_consumers(shop: Shop) -> bool:
+def update_consumers(shop: Shop) -> None:
     """Lets the workflows and then the trigger use the newest fields, and ends the renames that no code needs."""
-    is_done = True
     for code in ["workflows", "trigger"]:
         head = shop.oracle.head
-        release = replace(head, **{code: replace(head.form, price=getattr(head, code).price)})
-        release = replace(release, oldest_title=min(release.workflows.title, release.trigger.title))
-        if release != head:
-            is_done &= push(shop, release)
-    return is_done
+        updated = replace(head, **{code: replace(head.form, price=getattr(head, code).price)})
+        release = replace(updated, oldest_title=min(updated.workflows.title, updated.trigger.title))
+        is_done = release == head or push(shop, release)
+        # Pinned runs can still need an old name that no current code uses.
+        if not is_done and head.has_edition and updated not in (head, release):
+            push(shop, updated)
 
 
 def rename(shop: Shop, variant: str) -> None:
@@ -201,6 +234,18 @@ def upgrade_package(shop: Shop, variant: str) -> None:
 
 def adopt_edition(shop: Shop, variant: str) -> None:
     release_change(shop, variant, replace(shop.oracle.head, has_edition=True))
+
+
+def upgrade_runs(shop: Shop, _: str) -> None:
+    """Renames a step that the waiting runs of `once` have not reached, and one that those of `run` have completed."""
+    head = shop.oracle.head
+    require(head.has_edition, "the step upgrade-runs needs the edition", head)
+    waiting = sorted(run["id"] for run in shop.account.items("workflow.List", "runs", name="run", status="running"))
+    require(push(shop, replace(head, step_renames=head.step_renames + 1)), "a valid push is refused", head)
+    pins.upgrade_all(shop, "once")
+    result = pins.upgrade(shop, "run")
+    require(pins.left_behind(shop, "run") == waiting, "a run has moved to code that lacks its step", result.output)
+    require(not waiting or re.search(r"read\d", result.output), "an upgrade does not name the step", result.output)
 
 
 def add_unique_index(shop: Shop, _: str) -> None:

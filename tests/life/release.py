@@ -42,6 +42,7 @@ class Release:
     consumer: int = 0
     package: int = 0
     revision: int = 0
+    step_renames: int = 0
     has_edition: bool = False
     has_unique_index: bool = False
     has_flat_fee: bool = False
@@ -77,7 +78,7 @@ def script(name: str, /, **values: Any) -> str:
         return value if isinstance(value, str) else json.dumps(value)
 
     shared = (APPLICATION / "shared.js").read_text().replace("export ", "")
-    source = re.sub(r'import .* from "./shared.js";', lambda _: shared, (APPLICATION / f"{name}.js").read_text())
+    source = re.sub(r'import .* from "\.+/shared.js";', lambda _: shared, (APPLICATION / f"{name}.js").read_text())
     return re.sub(r"__([A-Z_]+)__", fill, re.sub(r"/\* global .*\n", "", source))
 
 
@@ -109,17 +110,18 @@ def files(release: Release, partner: str) -> dict[str, str]:
         "site/app.js": code("site", health=200 if release.is_healthy else 500),
         "trigger.js": code("trigger", release.trigger),
         "book.js": code("book") + f"// Revision {release.revision}\n",
-        **{f"{name}.js": code(name, release.workflows) for name in ["run", "once"]},
+        **{f"{name}.js": code(name, release.workflows, step_renames=release.step_renames) for name in ["run", "once"]},
         **{f"{name}.js": code(name) for name in ["checkout", "pay", "remind", "timer"]},
         **{f"migrations/{number}.js": source for number, source in enumerate(release.migrations, 1)},
         **{f"services/my-points/{path}": text for path, text in package(release, partner).items()},
     }
 
 
-def project(release: Release, partner: str) -> dict[str, Any]:
-    def entry(name: str, **keys: Any) -> dict[str, Any]:
-        return {"file": f"{name}.js", "scopes": ["*"], **keys}
+def entry(name: str, **keys: Any) -> dict[str, Any]:
+    return {"file": f"{name}.js", "scopes": ["*"], **keys}
 
+
+def project(release: Release, partner: str) -> dict[str, Any]:
     functions = {name: entry(name, private=True) for name in ["book", "checkout", "dispatch", "pay", "place"]}
     functions |= {name: entry("remind", private=True, topic=name) for name in release.reminder_topics()}
     trigger = entry("trigger", private=True, topic="orders", group="trigger0", **RETRIES)

@@ -140,6 +140,7 @@ class Shop:
         """Fails the life, unless the table of exceptions has this symptom for an operation that the order has met."""
         rows = [row for row in exceptions.ROWS if (row.carrier, row.symptom) == (carrier, symptom)]
         rows = [row for row in rows if order.met.issuperset(row.operation.split())]
+        rows = [row for row in rows if not (order.has_edition and row.way_out == "edition")]
         if not rows:
             raise Violation(f"{carrier}, {symptom}", f"order {order.n}: {detail}")
         if not self.reproduced.issuperset(rows):

@@ -12,6 +12,7 @@ import departures
 import invariants
 import obstacles
 import pushes
+import subscriptions
 from clock import DAY, seconds
 from command import Interference
 from oracle import Order, require
@@ -81,6 +82,9 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "wait": lambda shop, duration: days.pass_time(shop, seconds(duration)),
     "backup": accounts.back_up,
     "outage": outage,
+    "subscribe": subscriptions.subscribe,
+    "night": subscriptions.pass_night,
+    "upgrade-runs": pushes.upgrade_runs,
     "quota": accounts.fill_quota,
     "crash": crash,
     "refused-debit": obstacles.refuse_debit,
@@ -152,5 +156,6 @@ def close_shop(shop: Shop) -> None:
     for lacking, carrier in days.drain(shop):
         shop.report(lacking, carrier, "lost", "its line is missing, and no failed work is listed")
     invariants.check_all(shop)
+    subscriptions.check_ended(shop)
     for cluster in shop.clusters:
         require(not cluster.panics(), "a node panicked", cluster.panics())
