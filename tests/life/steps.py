@@ -155,7 +155,7 @@ def close_shop(shop: Shop) -> None:
         require(pushes.push(shop, last), "a valid push is refused although no work waits", last)
     for lacking, carrier in days.drain(shop):
         shop.report(lacking, carrier, "lost", "its line is missing, and no failed work is listed")
+    subscriptions.finish(shop)
     invariants.check_all(shop)
-    subscriptions.check_ended(shop)
     for cluster in shop.clusters:
         require(not cluster.panics(), "a node panicked", cluster.panics())

@@ -42,10 +42,14 @@ def pass_night(shop: Shop, _: str) -> None:
         days.pass_time(shop, HOUR)
 
 
-def check_ended(shop: Shop) -> None:
-    """Checks what is left once all lines have arrived."""
+def finish(shop: Shop) -> None:
+    """Once all lines have arrived, skips the bills of the cancelled runs, and checks what is left."""
     if not shop.oracle.has_subscriptions():
         return
+    for run in shop.account.items("workflow.List", "runs", name="cancelled"):
+        require('"bill" was requested after the cancellation' in run["error"], "a late step is not named", run)
+        shop.account.call("workflow.Retry", name="cancelled", id=run["id"], skip=["bill"])
+    shop.cluster.settle()
     actors = shop.account.items("actor.List", "actors", **{"class": "Trial"})
     require(not actors, "an actor that has cleared itself is still listed", actors)
     for name in WORKFLOWS:

@@ -16,8 +16,8 @@ const SLOT_MS = 30_000;
 /** The instants of the operation are this many slots apart in every case, so that one deploy serves a whole batch. */
 const STRIDE = 6;
 const NAME = "model";
-/** No program asks for more unmarked steps after a cancellation. */
-const REMEDIES_MAX = 3;
+/** No program asks for more unmarked steps, sleeps and waits after a cancellation. */
+const REMEDIES_MAX = 4;
 const LATE_STEP = /"([^"]+)" was requested after the cancellation/;
 const OPEN_WAIT = /"([^"]+)" still has an open wait.*waitFor\(\[/;
 const UNUSED = "without using these signals";

@@ -25,11 +25,18 @@ const hasEffects = ({ kind }) => kind === "step" || kind === "child";
 /** @type {(row: Row, signal: string) => boolean} */
 const takes = ({ kind, name }, signal) => kind === "wait" && [name].flat().includes(signal);
 
+/** Runs the first action of a queue, and returns whether there was one. @param {(() => unknown)[]} queue */
+function runFirst(queue) {
+  const action = queue.shift();
+  action?.();
+  return Boolean(action);
+}
+
 export class Oracle {
   status = "running";
   /** @type {any} */
   result = null;
-  /** The signal or the step that the run's error must name, if it has broken a rule. */
+  /** The signal or the row that the run's error must name, if it has broken a rule. */
   blamed = "";
   #timeline;
   /** The rows whose results the program has not got. @type {Set<Row>} */
@@ -37,6 +44,8 @@ export class Oracle {
   /** Each of these gives the program one result. @type {(() => void)[]} */
   #results = [];
   #given = 0;
+  /** The signals and timeouts that it has yet to notice. They pile up while the run has failed. @type {(() => unknown)[]} */
+  #arrivals = [];
   /** @type {{ name: string, value: unknown }[]} */
   #signals = [];
   /** @type {"none" | "requested" | "thrown"} */
@@ -57,7 +66,7 @@ export class Oracle {
 
   /** @param {string} name @param {unknown} value */
   signal(name, value) {
-    if (this.status !== "completed") this.#signals.push({ name, value });
+    this.#arrivals.push(() => this.#signals.push({ name, value }));
   }
 
   /** @param {{ undo: boolean }} options */
@@ -68,9 +77,9 @@ export class Oracle {
     for (const row of this.#unmarked()) row.child?.cancel({ undo });
   }
 
-  /** Retries a run that has failed at an unmarked step, and returns whether it had. @param {"allow" | "skip"} remedy */
+  /** Retries a run that has failed at an unmarked row, and returns whether it had. @param {"allow" | "skip"} remedy */
   retry(remedy) {
-    const row = this.#unmarked().find((row) => hasEffects(row) && row.name === this.blamed);
+    const row = this.#unmarked().find(({ name }) => name === this.blamed);
     if (!row) return false;
     if (remedy === "allow") row.isMarked = true;
     else this.#throwAt(row);
@@ -88,13 +97,8 @@ export class Oracle {
   /** Does the next thing that takes no time, and returns whether there was one. @returns {boolean} */
   #advance() {
     if (this.status !== "running") return false;
-    return this.#giveResult() || this.#advanceChildren() || this.#beginRows() || this.#throw() || this.#useSignal() || this.#conclude();
-  }
-
-  #giveResult() {
-    const give = this.#results.shift();
-    give?.();
-    return Boolean(give);
+    const hasChanged = runFirst(this.#results) || this.#advanceChildren() || this.#beginRows() || this.#throw();
+    return hasChanged || this.#conclude() || this.#useSignal() || runFirst(this.#arrivals);
   }
 
   #advanceChildren() {
@@ -117,10 +121,10 @@ export class Oracle {
     return ready.length > 0;
   }
 
-  /** The first throw waits for the work in progress. Later ones are made at once, but only at sleeps and waits. */
+  /** The cancellation waits for the work in progress, and is then thrown at every unmarked row. */
   #throw() {
-    if (this.#undo === "none" || (this.#undo === "requested" && (this.#isBusy() || this.#end))) return false;
-    const rows = this.#unmarked().filter((row) => this.#undo === "requested" || !hasEffects(row));
+    if (this.#undo !== "requested" || this.#isBusy() || this.#end) return false;
+    const rows = this.#unmarked();
     for (const row of rows) this.#throwAt(row);
     return rows.length > 0;
   }
@@ -129,7 +133,7 @@ export class Oracle {
   #useSignal() {
     for (const [index, signal] of this.#signals.entries()) {
       const wait = this.#open().find((row) => takes(row, signal.name));
-      if (!wait || (this.#end && this.#undo !== "thrown")) continue;
+      if (!wait) continue;
       this.#signals.splice(index, 1);
       this.#finish(wait, () => wait.resolve(resultOfWait(wait.name, signal)));
       return true;
@@ -240,7 +244,7 @@ export class Oracle {
 
   /** @param {Row} row @param {number} time */
   #endAt(row, time) {
-    this.#timeline.at(time, () => this.#finish(row, () => row.resolve(null)));
+    this.#timeline.at(time, () => this.#arrivals.push(() => this.#finish(row, () => row.resolve(null))));
   }
 
   /** @param {Row} row @param {Function} work @param {{ retries: number, backoff: number }} options @param {number} attempt */

@@ -10,13 +10,8 @@ export const patient = workflow((flow, { n }) => flow.step("deliver", () => deli
 
 export const failing = workflow((flow, { n }) => flow.step("deliver", () => deliver("failing", n), { retries: 0 }));
 
-// The run is cancelled during its first sleep, so its only line is the refund. A bill shows as a wrong price.
+// The run is cancelled during its sleep, so its only line is the refund. A bill shows as a wrong price.
 export const cancelled = workflow(async (flow, { n, wait }) => {
-  try {
-    await flow.sleep("trial", wait).catch(() => {});
-    await flow.sleep("notice", 1);
-    await flow.step("bill", () => write({ n, carrier: "cancelled", price: 0 }));
-  } finally {
-    await flow.step("refund", () => deliver("cancelled", n), { cancellable: false });
-  }
+  await flow.sleep("trial", wait).catch(() => flow.step("refund", () => deliver("cancelled", n), { cancellable: false }));
+  await flow.step("bill", () => write({ n, carrier: "cancelled", price: 0 }));
 });
