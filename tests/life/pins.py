@@ -32,7 +32,7 @@ def may_be_overridden(shop: Shop, old: Release, new: Release) -> bool:
 
 
 def are_only_objection(result: command.Result) -> bool:
-    refusal = result.output.rpartition("error:")[2]
+    refusal = next((line for line in result.output.splitlines() if "To push anyway" in line), "")
     return result.code == 1 and all("are pinned to version" in reason for reason in refusal.split(". Also, "))
 
 

@@ -87,22 +87,28 @@ def try_push(shop: Shop, old: Release, release: Release, *more: str) -> command.
 def attempt(shop: Shop, verb: str, *flags: str) -> bool:
     """Runs a command that may be refused, and repeats it after a kill. Returns whether it has succeeded."""
     before = invariants.definitions(shop.account)
-    rollbacks = count_rollbacks(shop) if verb == "rollback" and shop.interference.kill_after else None
+    history = read_history(shop) if shop.interference.kill_after else []
     result = run(shop, verb, *flags)
     while result.code is None:
+        after_kill = read_history(shop)
         # Repeating a finished rollback would undo one more release.
-        if rollbacks is not None and rollbacks != count_rollbacks(shop):
+        if verb == "rollback" and count_rollbacks(after_kill) != count_rollbacks(history):
             return True
         result = run(shop, verb, *flags)
-        require(result.code in (0, None), f"an interrupted {verb} cannot be finished", result.output)
+        # A command that was killed before it began its release can still be refused.
+        has_begun = after_kill != history
+        require(result.code in (0, None) or not has_begun, f"an interrupted {verb} cannot be finished", result.output)
     if result.code != 0:
         require(result.code in (1, 2), f"a {verb} crashed", result.output)
         require_unchanged(shop, before, verb, result)
     return result.code == 0
 
 
-def count_rollbacks(shop: Shop) -> int:
-    releases = json.loads(shop.run("releases", "-o", "json", token=shop.account.token))["releases"]
+def read_history(shop: Shop) -> list[Any]:
+    return json.loads(shop.run("releases", "-o", "json", token=shop.account.token))["releases"]
+
+
+def count_rollbacks(releases: list[Any]) -> int:
     return sum(release["status"] == "rolled_back" for release in releases)
 
 
