@@ -2,7 +2,7 @@
 
 pub use crate::host::ReadCode;
 
-use crate::effects::{Effects, Ending, Stop, unrecorded_success};
+use crate::effects::{Effects, Ending, Stop, outdated_reads, unrecorded_success};
 use crate::engine::{Failure, Host, Invocation, Language, Program, Report};
 use crate::gateway::{Context, Invoker};
 use crate::host::GuestHost;
@@ -146,11 +146,13 @@ impl<'code> Guest<'code> {
         }
         let can_repeat = || visitor.is_none_or(Visitor::can_repeat) && cx.node_context().now().plus(REPLY_TIME) < until;
         let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
+        let mut is_outdated = false;
         loop {
             let host = host();
             // Gate: labels, editions, branches and emptying in journals.
             if cx.is_active(sdk::Format::V7) {
                 effects.prepare(host.id_label(), self.settings.edition)?;
+                effects.note_code(self.digest);
             }
             let ended = match self.pass(&host, request.clone(), logged).await {
                 // The engine did not take the pass, so the result of an earlier one stands.
@@ -196,6 +198,10 @@ impl<'code> Guest<'code> {
                     if let Some(response) = effects.reload().await? {
                         return Ok(response);
                     }
+                }
+                (Err(Stop::Outdated), _) if can_repeat() && effects.begin_rereading() => is_outdated = true,
+                (Err(Stop::Diverged), None) if is_outdated && !effects.lock().pass.has_new_failure() => {
+                    return Err(outdated_reads(&effects.error_of(Stop::Diverged)));
                 }
                 (Err(Stop::Diverged), Some(earlier)) if can_repeat() && effects.begin_following_pass() => {
                     replayed = Some(earlier);

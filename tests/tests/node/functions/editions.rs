@@ -257,3 +257,35 @@ async fn deploy_commands_ask_whether_the_cluster_knows_the_edition() -> Result<(
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    for (name, edition, logged, expected) in
+        [("released", 2026, "id", "missing"), ("reread", 2027, "id", "found"), ("stopped", 2027, "m", "unsafe_retry")]
+    {
+        let source = |end: &str| {
+            format!(
+                "export default async () => {{
+                    const {{ record }} = await commons.db.get({{ table: '{name}/t', id: 'a' }});
+                    await commons.db.create({{ table: '{name}/u', record: {{ seen: record.{logged} ?? null }} }});
+                    {end} }}"
+            )
+        };
+        let body = json!({ "name": name }).to_string();
+        let headers = [("Idempotency-Key", name)];
+        create_database(&http, name, edition).await?;
+        http.deploy(name, &source("throw new Error('down')"), json!({ "edition": edition })).await?;
+        assert_eq!(http.send("POST", "/v1/function/Call", &headers, body.as_bytes()).await?.code, 500);
+
+        let tables = json!({"t": {"renamed": {"n": "m"}}, "u": {}});
+        must(&http, "db/SetSchema", json!({"database": name, "tables": tables})).await?;
+        let repaired = source("return { m: record.m ? 'found' : 'missing' }");
+        must(&http, "function/Update", json!({"name": name, "source": repaired})).await?;
+        let reply = http.send("POST", "/v1/function/Call", &headers, body.as_bytes()).await?.json()?;
+        assert_eq!(reply["response"]["m"].as_str().or(reply["reason"].as_str()), Some(expected), "{reply}");
+        assert_eq!(must(&http, "db/Count", json!({"table": format!("{name}/u")})).await?["count"], 1);
+    }
+    node.check_no_panic()
+}

@@ -2,7 +2,7 @@
 
 use super::{Effects, Stop};
 use crate::journal::entry::Write;
-use crate::reasons::FAILED;
+use crate::reasons::{FAILED, unsafe_retry};
 use sdk::Error;
 use wire::Outcome;
 use wire::error::reasons::{ID_REUSED, SETTLING};
@@ -48,6 +48,7 @@ impl Effects {
                 return ID_REUSED.refuse(detail).with_outcome(Outcome::Ran);
             }
             Stop::Blocked(error) => return error,
+            Stop::Outdated => FAILED.because("a release has changed the form of records that an earlier attempt has read"),
             Stop::Overtaken => SETTLING.refuse("another attempt under this request id is running: retry to get its response"),
             Stop::Diverged if has_other_caller => ID_REUSED.refuse(
                 "a call under this request id has begun with another body or other headers: repeat that request to finish it",
@@ -90,4 +91,12 @@ pub(crate) fn unrecorded_success() -> Error {
 pub(crate) fn not_stored(error: Error) -> Error {
     let detail = format!("the code ran, but its response could not be stored for retries: {}", error.detail);
     Error { id: String::new(), detail, outcome: Outcome::Unknown, ..error }
+}
+
+pub(crate) fn outdated_reads(cause: &Error) -> Error {
+    unsafe_retry(format!(
+        "a release has changed the form of records that an earlier attempt has read, so they were read again: {}. \
+         Retry it afresh, or begin again under a new id",
+        cause.detail
+    ))
 }

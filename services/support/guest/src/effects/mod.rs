@@ -3,7 +3,7 @@
 mod errors;
 mod retries;
 
-pub(crate) use errors::{has_run, not_stored, unrecorded_success};
+pub(crate) use errors::{has_run, not_stored, outdated_reads, unrecorded_success};
 pub(crate) use retries::StepOptions;
 
 use crate::announcement::Announcement;
@@ -80,6 +80,8 @@ type Appending = Shared<BoxFuture<'static, Result<Option<Revision>>>>;
 pub(crate) struct State {
     pub pass: Pass,
     pub changed: Changed,
+    /// Whether the journal is known to have the observations of other code.
+    pub has_other_code: bool,
     /// The passes that may follow. They are dropped when the stored journal changes.
     later: std::vec::IntoIter<Pass>,
     revision: Revision,
@@ -105,6 +107,8 @@ pub(crate) enum Stop {
     Overtaken,
     /// The pass had to repeat the journalled writes, and did not.
     Diverged,
+    /// New code was about to get a record in the form that it had before a release.
+    Outdated,
     /// The attempt ends with an error that the code must not catch, such as that of a suspended account or a guard.
     Blocked(Error),
 }

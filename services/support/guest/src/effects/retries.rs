@@ -3,7 +3,7 @@
 use super::{Effects, State, Stop};
 use crate::http::HttpResponse;
 use crate::journal::entry::Entry;
-use crate::journal::pass::Pass;
+use crate::journal::pass::{Mode, Pass};
 use crate::journal::records::Records;
 use crate::reasons::{FAILED, unsafe_retry};
 use sdk::{Error, Result};
@@ -60,6 +60,31 @@ impl Effects {
             }
         }
         if options.is_afresh { self.retry_afresh() } else { Ok(()) }
+    }
+
+    /// Names the code in a journal that has no writes yet, and otherwise notes whether the code has changed.
+    pub(crate) fn note_code(&self, digest: &str) {
+        let State { pass, has_other_code, .. } = &mut *self.lock();
+        let own = Entry::Code(digest.into());
+        let named = pass.entries.iter().rfind(|entry| matches!(entry, Entry::Code(_)));
+        let has_writes = pass.entries.iter().any(|entry| entry.write().is_some());
+        *has_other_code = has_writes && named.is_some_and(|named| *named != own);
+        if !has_writes && named != Some(&own) && pass.is_guarded() {
+            pass.entries.push(own);
+        }
+    }
+
+    /// Begins a pass that reads everything again, and returns whether that is possible now.
+    pub(crate) fn begin_rereading(&self) -> bool {
+        let state = &mut *self.lock();
+        if state.is_closed || state.appending.is_some() {
+            return false;
+        }
+        let mut next = state.pass.again(Mode::Reread, true);
+        next.follow(&mut state.pass);
+        state.later = Default::default();
+        (state.pass, state.is_misled, state.conflict, state.stop) = (next, false, None, None);
+        true
     }
 
     /// Notes that the code wants an empty journal after a failure. It fails if the code must not run.

@@ -67,6 +67,7 @@ impl GuestHost<'_, '_> {
             let read = self.note_read(&call, request);
             return Ok(Box::pin(async move {
                 if let Some(reply) = effects.replay(recorded).await {
+                    self.check_form(&call, sent, &reply).await;
                     return self.replay_read(read, reply).await;
                 }
                 let reply = self.send(GuestCall { request_id, ..call }).await;

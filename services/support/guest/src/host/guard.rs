@@ -196,7 +196,7 @@ impl GuestHost<'_, '_> {
     }
 
     /// Ends the attempt as the loss of its node would.
-    async fn interrupt<T: 'static>(&self, error: Error) -> T {
+    pub(super) async fn interrupt<T: 'static>(&self, error: Error) -> T {
         self.effects.stop(Stop::Blocked(error.by_cluster().with_outcome(Outcome::Unknown))).await
     }
 
@@ -321,6 +321,6 @@ fn has_changed(record: &Target) -> String {
     format!("the record {:?} of {} has changed since an earlier attempt read it", record.id, record.place)
 }
 
-fn json_of(reply: &StreamReply) -> Value {
+pub(super) fn json_of(reply: &StreamReply) -> Value {
     exact::parse(&String::from_utf8_lossy(&reply.response.body.0)).unwrap_or_default()
 }

@@ -2,6 +2,7 @@
 
 mod calls;
 mod guard;
+mod old_forms;
 
 use crate::built_in::{CACHE, DB, SECRET};
 use crate::effects::{Effects, Stop};
@@ -71,6 +72,8 @@ pub struct Counts {
     /// When the first read of `db` that the journal has answered was really made.
     replayed_read: Option<Time>,
     returned: Returned,
+    /// The renames of each table whose replayed records have been checked for an old form.
+    renames: BTreeMap<String, old_forms::Renames>,
     /// The records that the code has last got from an earlier attempt.
     replayed_records: BTreeSet<Target>,
     /// Is held while a write to such a record is in flight.

@@ -69,6 +69,8 @@ pub enum Entry {
     Kept(Write),
     /// An attempt has failed, and a payment has kept its journal from being emptied.
     Halted,
+    /// The digest of the code whose observations follow. Journals of edition 2026 have none.
+    Code(String),
 }
 
 /// What an attempt has changed, as far as the restore of one table or database needs to know.

@@ -296,7 +296,7 @@ impl Pass {
         self.has_accepted_fetch && !self.has_new_failure && !self.mode.replaces_journal()
     }
 
-    fn has_new_failure(&self) -> bool {
+    pub fn has_new_failure(&self) -> bool {
         self.has_new_failure || !self.unanswered.is_empty()
     }
 
