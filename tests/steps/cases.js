@@ -146,8 +146,9 @@ const released = {
   "a loop that marks its finished items in the cache": {
     body: `
       let failure;
-      for (const item of ["pack", "ship", "bill"]) {
-        if ((await commons.cache.get({ key: id + item })).value) continue;
+      const open = [];
+      for (const item of ["pack", "ship", "bill"]) if (!(await commons.cache.get({ key: id + item })).value) open.push(item);
+      for (const item of open) {
         try { await post(item); await commons.cache.set({ key: id + item, value: "done" }); } catch (error) { failure = error; }
       }
       if (failure) throw failure;`,

@@ -9,7 +9,7 @@ function differenceOf(ending, { error, warning = "", order = {}, ...lists }) {
   if (ending.status && ending.status !== status) return `it has not ${status}`;
   if (error && !ending.error.includes(error)) return `its error lacks "${error}"`;
   if (!String(ending.warnings).includes(warning)) return `its warnings lack "${warning}"`;
-  const actual = { ...ending.order, ...ending };
+  const actual = { ...ending, ...ending.order };
   for (const [part, value] of Object.entries({ payments: [], ...order, ...lists })) {
     if (JSON.stringify(actual[part]) !== JSON.stringify(value)) return `${part} should be ${JSON.stringify(value)}`;
   }
@@ -22,9 +22,9 @@ export async function judgeNamed(t, { edition, only }) {
   const cases = all.filter((one) => one.edition === edition && one.name.includes(only));
   const runs = (await world.run(cases)).map((id, index) => ({ id, ...cases[index] }));
   const verdicts = [];
-  const judge = async ({ id, name, body }, expected) => {
+  const judge = async ({ id, name, body, retry }, expected) => {
     const ending = { ...(await world.ending(id)), logged: await world.logged(id) };
-    verdicts.push({ case: { name, edition, body }, ending, fault: differenceOf(ending, expected) });
+    verdicts.push({ case: { name, edition, body, retry }, ending, fault: differenceOf(ending, expected) });
   };
   for (const run of runs) await judge(run, run.expected);
   await t.advance("3d");
