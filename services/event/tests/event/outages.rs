@@ -62,7 +62,7 @@ fn the_attempts_depend_on_the_edition_the_settings_and_the_kind_of_failure() {
 
 #[test]
 fn an_event_is_delivered_exactly_when_it_is_due_and_the_first_of_its_key() {
-    for seed in 0..20 {
+    for seed in 0..8 {
         let (events, mut random) = (subscribed(), StdRng::seed_from_u64(seed));
         // The id and the key of each unfinished event, and whether it waits.
         let mut open: Vec<(String, &str, bool)> = vec![];

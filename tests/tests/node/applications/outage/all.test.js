@@ -79,7 +79,7 @@ export async function newCodeIsTriedAtOnce(t) {
   await t.owner.function.update({ name: "sell", env_vars: { FIXED: "yes" } });
   const { source } = await t.owner.workflow.describe({ name: "order" });
   await t.owner.workflow.deploy({ source, env_vars: { FIXED: "yes" } });
-  await t.owner.call("workflow", "Upgrade", { name: "order" });
+  await t.owner.workflow.upgrade({ name: "order" });
   await t.advance("5s");
   t.equal([depot.shipped, await balance(t)], [["tea", "tea"], 80]);
 }

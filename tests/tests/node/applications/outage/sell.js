@@ -7,3 +7,5 @@ export async function sell({ body: { item, price } }) {
   if (item === "clock") setTimeout(() => {}, 1000);
   return {};
 }
+
+export const order = workflow((flow, body) => flow.step("sell", () => sell({ body }), body.options), { keep: "2d" });
