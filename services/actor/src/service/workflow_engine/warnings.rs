@@ -58,10 +58,13 @@ impl Journal {
             failures.extend(errors.map(|(name, message)| format!("the step {name:?} failed: {message}")));
         }
         let failures = failures.iter().map(|failure| format!("nothing has awaited this failure: {failure}"));
-        let warnings = self.stopped_work().into_iter().chain(failures).chain(others).chain(self.unused_signals());
+        // Programs of edition 2026 can rely on a late signal leaving the status without warnings.
+        let mut logged = self.unused_signals().map(shortened);
+        let shown = logged.take_if(|_| self.state.rules().waits_stay_open);
+        let warnings = self.stopped_work().into_iter().chain(failures).chain(others).chain(shown);
         let warnings = warnings.take(WARNINGS_MAX).map(shortened).collect();
         let before = std::mem::replace(&mut self.state.warnings, warnings);
-        self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
+        self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().chain(logged).collect()
     }
 
     /// Names the work that a cancellation has stopped, because only its author knows whether it was cleanup.

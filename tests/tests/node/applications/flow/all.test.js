@@ -103,6 +103,7 @@ export const aListReplacesAWaitIn2026 = test(async (t) => {
   const run = await start(t, "1", "old");
   await deploy('["a", "b"]');
   t.equal((await run.signal("wake", "a")).result, { signal: "a", value: "A" });
+  includes(t, JSON.stringify(await t.owner.workflow.logs({ name: "old" })), "without using these signals");
 });
 
 export const unawaitedFailuresFailTheRun = test(async (t) => {
