@@ -6,7 +6,7 @@ const DOWN = () => new Response(null, { status: 503 });
 /** Prepares the data, and a server whose first `failures` responses come from `fail`. Returns the paths that it accepts. */
 async function prepare(t, failures = 1, fail = DOWN) {
   const accepted = [];
-  t.onFetch(/server\.example/, ({ url }) => {
+  t.onFetch("https://server.example/", ({ url }) => {
     const path = new URL(url).pathname;
     if (path === "/" && failures-- > 0) return fail();
     accepted.push(path);
