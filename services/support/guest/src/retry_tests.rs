@@ -173,9 +173,11 @@ impl Code<'_> {
         self.0.call(HostCall::Fetch(Code::request())).await.unwrap().status == 200
     }
 
-    /// Gives the request up unless the server is up and responds at once.
-    async fn post_with_timeout(&self, is_up: bool) -> bool {
-        let fetch = StreamCall::Fetch { request: Code::request(), follows_redirects: true, has_more: false };
+    /// Gives the request up unless the server is up and responds at once. It is a `GET`, because a second rule would
+    /// stop a repeated `POST`. The server acts on either.
+    async fn send_with_timeout(&self, is_up: bool) -> bool {
+        let request = Code::request().method("GET".into());
+        let fetch = StreamCall::Fetch { request, follows_redirects: true, has_more: false };
         let response = self.0.stream(1, fetch);
         let is_sent = is_up && response.now_or_never().is_some();
         self.0.stream(1, StreamCall::Close).await.unwrap();
@@ -224,7 +226,7 @@ impl Code<'_> {
                 let key = if name == "afresh refund" { "order" } else { "" };
                 self.pay("Debit", key).await?;
                 let is_sent = match name {
-                    "timeout" => self.post_with_timeout(is_up).await,
+                    "timeout" => self.send_with_timeout(is_up).await,
                     "bad deploy" => is_up && self.post().await,
                     _ => self.post().await,
                 };
@@ -347,6 +349,9 @@ fn simulate(program: &str, mut edition: i32, seed: u64) -> String {
             Some(Poll::Ready(Ok(_))) => result = "ok",
             Some(Poll::Ready(Err(error))) if is_final(&error) => result = "stopped",
             _ => {}
+        }
+        if result == "ok" && number >= edited_at {
+            break;
         }
     }
     let state = world.lock();

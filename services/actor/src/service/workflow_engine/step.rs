@@ -304,6 +304,8 @@ async fn execute(
     if let Some(why) = output.effects.why_final().filter(|_| !error.is_final) {
         let message = format!("{why}. The failure: {}", error.message);
         error = StepError { is_final: true, is_unknown: true, ..StepError::of(UNSAFE_RETRY, message) };
+    } else if !error.is_final {
+        error.message = output.effects.with_advice(error.message);
     }
     error.message = cut(error.message);
     error.reason.truncate(error.reason.floor_char_boundary(REASON_BYTES_MAX));

@@ -168,7 +168,8 @@ pub struct Pass {
     paid: Paid,
     /// The payment before which the pass has tried to do something new.
     bypassed: Option<Write>,
-    has_replayed_final_failure: bool,
+    /// Whether the code has got a failure that a payment has followed.
+    pub has_replayed_final_failure: bool,
     /// Whether an earlier pass has got the status 401 or 403.
     follows_denial: bool,
     pub open_fetches: BTreeMap<RequestKey, Progress>,
