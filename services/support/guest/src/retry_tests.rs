@@ -34,6 +34,7 @@ const EDIT_SURVIVES: &[&str] = &["stopped edited log POST", "ok edited log POST"
 const CASES: &[Case] = &[
     ("status", 0, &["ok sent POST"], &[Mutant::NeverBranch]),
     ("status", 2027, &["ok sent POST"], &[]),
+    ("status and read", 2027, &["ok sent POST"], &[]),
     ("finally", 0, &["ok idle POST"], &[Mutant::NeverSupersede]),
     ("second order", 0, &["stopped new orders POST", "ok new POST orders"], &[Mutant::BranchAnyWrite]),
     ("other table", 0, &["ok new errors POST orders", "ok new POST orders"], &[]),
@@ -194,6 +195,7 @@ impl Code<'_> {
         }
         match name {
             "finally" => self.set("idle").await?,
+            "status and read" => drop(self.status("jobs").await?),
             "late read" => self.set(&self.status("orders").await?).await?,
             "status and refund" if !is_sent => self.pay("Credit", "").await?,
             _ => {}

@@ -13,8 +13,8 @@ use wire::error::reasons::UPGRADE_PENDING;
 const WARNINGS_MAX: usize = 5;
 const FINAL_FAILURE: &str = "the failure is final, because the code may have made a payment after it, such as a refund. \
     Make the payment in a step of its own, or begin again under a new id. A run can be retried with afresh and force";
-const KEPT_FAILURE: &str = "a failed request is not made again, because the code may have made a payment after it. If \
-    that is why it fails, make the payment in a step of its own. A run can be retried with afresh and force";
+const KEPT_FAILURE: &str = "a failed request is not made again, because the code has answered it with what may be a \
+    payment or a fallback. If that is why it fails, make the request in a step of its own, or retry it afresh";
 const WOULD_RESEND: &str = "a server has accepted a request such as a POST, which a retry sends again because no write \
     has followed it. Send that server an idempotency key, or make the request in a step of its own";
 const STUCK: &str = "the code fails on what an earlier attempt saw, and does not repeat that attempt's writes on what it \
@@ -28,7 +28,7 @@ pub(crate) struct Findings {
     /// Why no further attempt should follow this one's failure.
     why_final: Option<String>,
     has_paid: bool,
-    has_replayed_final_failure: bool,
+    keeps_failure: bool,
     /// Whether the journal does not keep a fetch such as a `POST` that its server has accepted.
     drops_accepted_fetch: bool,
 }
@@ -132,7 +132,7 @@ impl Effects {
             findings.why_final = None;
         }
         let risk = pass.risk_of_emptying().filter(|_| pass.setup.has_format_7);
-        findings.has_replayed_final_failure |= pass.has_replayed_final_failure;
+        findings.keeps_failure |= pass.keeps_failure();
         findings.has_paid |= risk.is_some();
         let accepted = |pass: &Pass| pass.entries.iter().filter_map(Entry::reply).filter(|it| it.is_accepted()).count();
         let accepted_before = accepted(pass);
@@ -192,7 +192,7 @@ impl Effects {
     #[doc(hidden)]
     pub fn with_advice(&self, message: String) -> String {
         // The advice is given once, although a step passes on the error of its attempt.
-        let is_due = std::mem::take(&mut self.findings().has_replayed_final_failure);
+        let is_due = std::mem::take(&mut self.findings().keeps_failure);
         if is_due { format!("{KEPT_FAILURE}. The failure: {message}") } else { message }
     }
 

@@ -92,10 +92,34 @@ impl Pass {
         begun.flat_map(|write| self.changes_of(write)).map(|change| change.target.clone()).collect()
     }
 
+    /// Returns whether a new reply may be why the pass has failed, so that its stored failures must stand. Under the
+    /// edition, they stand only if the code has done more about them than overwrite records, which may be a fallback.
+    pub(super) fn may_fail_on_read(&self) -> bool {
+        let is_failure = |entry: &&Entry| {
+            entry.reply().and_then(|reply| self.replies.get(&reply.request)).is_some_and(|reply| reply.has_failed())
+        };
+        let may_be_fallback = |entry: &Entry| match entry {
+            Entry::Write(write) if self.begun.contains(write) => {
+                let changes = self.changes_of(write);
+                changes.is_empty() || changes.iter().any(|change| change.effect == Effect::Adds)
+            }
+            Entry::Reply(reply) => reply.is_accepted(),
+            _ => false,
+        };
+        let mut later = self.entries.iter().skip_while(|entry| !is_failure(entry));
+        let may_repeat = self.has_replayed_failure && self.is_guarded() && !self.has_accepted_fetch;
+        self.has_new_read && (!may_repeat || later.any(may_be_fallback))
+    }
+
+    /// Returns whether the code has got a stored failure that the edition's rules do not repeat.
+    pub fn keeps_failure(&self) -> bool {
+        self.has_replayed_final_failure || self.has_replayed_failure && self.is_guarded() && self.may_fail_on_read()
+    }
+
     /// Returns a write with which the code has answered a failure by taking back an earlier one, as in releasing a lock.
     /// A pass that repeated the failed request would wrongly take the earlier write to be in effect.
     pub fn release_after_failure(&self) -> Option<&Write> {
-        let would_repeat = self.has_replayed_failure && !self.has_new_failure && !self.has_new_read;
+        let would_repeat = self.has_replayed_failure && !self.has_new_failure && !self.may_fail_on_read();
         if !would_repeat || !self.is_guarded() || self.setup.is_afresh || Mutant::IgnoreRelease.is_on() {
             return None;
         }

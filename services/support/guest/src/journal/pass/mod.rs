@@ -169,7 +169,7 @@ pub struct Pass {
     /// The payment before which the pass has tried to do something new.
     bypassed: Option<Write>,
     /// Whether the code has got a failure that a payment has followed.
-    pub has_replayed_final_failure: bool,
+    has_replayed_final_failure: bool,
     /// Whether an earlier pass has got the status 401 or 403.
     follows_denial: bool,
     pub open_fetches: BTreeMap<RequestKey, Progress>,
@@ -207,9 +207,9 @@ impl Pass {
             return vec![];
         }
         let had_failure = self.has_replayed_failure || self.may_have_timed_out;
-        let is_explained = self.has_new_failure() || had_failure && self.has_new_read;
+        let is_explained = self.has_new_failure() || had_failure && self.may_fail_on_read();
         let mut passes = vec![];
-        if !self.has_new_failure && !self.has_new_read {
+        if !self.has_new_failure && !self.may_fail_on_read() {
             // A fetch without a reply has timed out, or else belongs to a parallel branch that the failure cut short.
             let is_strict = self.is_strict || is_explained;
             let repeat = |mode| Pass { is_strict, ..self.again(mode, false) };
