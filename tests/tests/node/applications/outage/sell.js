@@ -1,3 +1,5 @@
+/* global Refusal, commons, workflow */
+
 /** @param {{ body: { item: string, price: number } }} request */
 export async function sell({ body: { item, price } }) {
   if (price < 0) throw new Refusal("bad_price");

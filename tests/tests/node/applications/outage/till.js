@@ -1,3 +1,5 @@
+/* global Actor */
+
 export class Till extends Actor {
   /** @param {[string, string, object]} call */
   make(call) {
