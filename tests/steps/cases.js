@@ -39,6 +39,7 @@ const SENT = { order: { status: "sent" }, accepted: ["ship"] };
 const recording = {
   "a status for success and for failure": { body: RECORDS_FAILURE, expected: SENT },
   "a status after three failures": { body: RECORDS_FAILURE, down: { ship: 3 }, breaks: true, expected: SENT },
+  "a status and then a read": { body: RECORDS_FAILURE.replace("throw", "await read(); throw"), edition: 2027, expected: SENT },
   "a status in a trigger": { body: RECORDS_FAILURE, isTrigger: true, expected: SENT },
   "a log of responses, afresh": { body: LOGS_RESPONSES, retry: "afresh", expected: { logged: [200, 503], accepted: ["ship"] } },
   "a log of responses, resumed": {
@@ -121,6 +122,11 @@ const outdated = {
   "a lock, afresh": { body: LOCKS, retry: "afresh", expected: { order: { isLocked: false }, logged: [true], accepted: ["ship"] } },
   "a lock, resumed": { body: LOCKS, edition: 2027, expected: { error: "afresh", logged: [] } },
   "a refund": { body: REFUNDS, edition: 2027, expected: { error: "made a payment after", ...REFUNDED } },
+  "a refund and then a read": {
+    body: REFUNDS.replace("throw", "await read(); throw"),
+    edition: 2027,
+    expected: { error: "a step of its own", ...REFUNDED },
+  },
   "a refund in a trigger": { body: REFUNDS, isTrigger: true, edition: 2027, expected: REFUNDED },
   "a refund with a key, afresh": { body: REFUNDS, retry: "afresh", hasKeys: true, expected: { error: "payment", ...REFUNDED } },
   "a refund, as released": { body: REFUNDS, edition: 2026, expected: { ...REFUNDED, accepted: ["ship"], warning: "not undone" } },

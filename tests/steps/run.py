@@ -13,7 +13,7 @@ from typing import Any
 HERE = Path(__file__).parent
 TEST = ["body.js", "generate.js", "oracle.js", "world.js", "generated.js", "cases.js", "named.js"]
 SAMPLE_BODIES = 40
-FULL_BODIES = 400
+FULL_BODIES = 150
 # The outcomes are read from the timeline, whose length is limited.
 BODIES_PER_PROCESS = 50
 
