@@ -20,4 +20,4 @@ function body(flow, input) {
   });
 }
 
-export const model = workflow(body, { pinned: process.env.CODE === "pinned" });
+export const model = workflow(body, process.env.CODE === "pinned" ? { pinned: true } : {});
