@@ -128,14 +128,14 @@ def random_life(seed: int) -> str:
 
 
 def sample(seed: int) -> list[str]:
-    """Six pairs that have each operation once, half of them under the edition, a killed operation and a night."""
+    """Six pairs that have each operation once, half of them under the edition, and one killed operation."""
     chance = random.Random(seed)
     others = [name for name in OPERATIONS if name != "adopt-edition"]
     operations = chance.sample(others, len(others))
     lives = list(map(pair, operations[::2], operations[1::2]))
     killed = chance.choice(stops()).replace("@each", f"@{chance.randint(3, 8)}")
-    night = "order:10h subscribe upgrade-runs night"
-    return [*with_edition([*lives[:3], night]), f"{lives[3]} adopt-edition", *lives[4:], killed]
+    lives[0] += " subscribe night"
+    return [*with_edition(lives[:3]), f"{lives[3]} adopt-edition upgrade-runs", *lives[4:], killed]
 
 
 # Each takes the seed. For `kills`, the runner replaces `@each` with the number of each write in turn.

@@ -275,7 +275,10 @@ def roll_back(shop: Shop, variant: str) -> None:
     intend(shop, releases[-2:][0])
     if attempt(shop, "rollback"):
         require(len(releases) > 1, "the first release was rolled back", releases)
-        releases.pop()
+        undone = releases.pop()
+        if undone.has_edition and undone.form.title != releases[-1].form.title:
+            for order in shop.oracle.orders.values():
+                order.met.add("reversed-rename")
     else:
         require(variant != "required", "a valid rollback was refused", releases[-2:])
     conclude(shop)
