@@ -20,7 +20,6 @@ fn fill() -> Value {
 fn a_cleared_actor_makes_its_calls_and_then_leaves_no_rows() {
     let (sandbox, gateway) = empty();
     deploy(&sandbox, "one");
-    sandbox.advance(2 * 86_400 * SECOND);
     let rows = sandbox.row_count();
     call(&sandbox, "a", fill()).unwrap();
     let credit = json!({"service": "wallet", "endpoint": "Credit"});
@@ -31,6 +30,7 @@ fn a_cleared_actor_makes_its_calls_and_then_leaves_no_rows() {
     assert_eq!(gateway.calls().len(), 2);
     assert!(!exists(&sandbox, "a"));
     sandbox.advance(2 * 86_400 * SECOND);
+    sandbox.sweep().unwrap();
     assert_eq!(sandbox.row_count(), rows);
 }
 

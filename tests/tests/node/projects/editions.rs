@@ -243,8 +243,9 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
     assert_eq!(copy.done("push")?, "");
     assert_eq!(status("job").await?, 200);
 
+    let script = Project { folder: project.folder.join("job.js"), ..project.clone() };
     for (name, flag, expected) in [("closed", "", 404), ("open", " --public", 200)] {
-        project.done(&format!("function deploy job.js --name {name} --topic orders --edition 2027{flag}"))?;
+        script.done(&format!("function deploy --name {name} --topic orders --edition 2027{flag}"))?;
         assert_eq!(status(name).await?, expected);
     }
     node.check_no_panic()
