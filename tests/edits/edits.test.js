@@ -72,7 +72,7 @@ class Runs {
   /** @param {string} id */
   async #start(id) {
     await this.run(id).start({});
-    if (id !== "signal go" && (await this.run(id).status()).status === "running") {
+    if (id !== "signal go") {
       await this.run(id).signal("go").catch((/** @type {any} */ error) => this.t.equal(error.reason, "run_finished"));
     }
   }

@@ -84,6 +84,11 @@ fn check_with_script(script: &str, args: &[&str]) -> Result<()> {
     Ok(())
 }
 
+/// Edits workflows while their runs wait. Only the first seed runs, because faults would repeat the counted requests.
+pub fn check_edits(args: &[&str]) -> Result<()> {
+    check_passes_with(&path("tests/edits"), 1, &[args, &["--timeout", "600"]].concat())
+}
+
 /// Returns the projects in a folder of the repository.
 pub fn projects_in(folder: &str) -> Result<Vec<PathBuf>> {
     let mut projects = vec![];

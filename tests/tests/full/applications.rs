@@ -40,3 +40,8 @@ fn workflows_act_like_ordinary_promises_in_every_order() -> Result<()> {
 fn workflows_follow_the_rules_of_the_edition_in_every_order() -> Result<()> {
     tests::applications::check_model_of_workflows(&["--edition", "2027", "--full"])
 }
+
+#[test]
+fn runs_keep_their_decisions_through_edits_adoptions_and_upgrades() -> Result<()> {
+    tests::applications::check_edits(&["edits.test.js"])
+}

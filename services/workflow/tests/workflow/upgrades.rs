@@ -13,7 +13,7 @@ fn with_option_pinned(mut stages: Value) -> Value {
 }
 
 fn adopt(test: &Test, stages: Value) -> DeployResponse {
-    test.workflows.call(deploy(stages).edition(2027)).unwrap()
+    test.workflows.call(deploy(stages).edition(2027).scopes(vec!["workflow:Start".into()])).unwrap()
 }
 
 fn waiting(stages: Value, edition: i32) -> Test {

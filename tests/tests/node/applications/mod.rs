@@ -97,8 +97,8 @@ fn the_edition_applies_to_code_pages_and_databases() -> Result<()> {
 
 #[test]
 fn runs_keep_their_decisions_under_every_kind_of_edit() -> Result<()> {
-    // The first seed injects no faults, which would repeat the requests that the tests count.
-    tests::applications::check_passes(&tests::applications::path("tests/edits"), 1)
+    tests::applications::check_edits(&["edits.test.js", "--name", "runsHaveTheEffectsOfTheirFirstVersion"])?;
+    tests::applications::check_edits(&["recovery.test.js"])
 }
 
 #[test]
