@@ -154,7 +154,9 @@ function oneWorkflow(signal, name) {
 
 /** @type {Column[]} */
 const RUN_COLUMNS = [
-  ["Status", (run) => statusBadge(run.cancelling ? "cancelling" : run.status)],
+  ["Status", (run) => run.cancelling && run.status === "failed"
+    ? [h("div", statusBadge("failed")), h("small", "A retry undoes its steps.")]
+    : statusBadge(run.cancelling ? "cancelling" : run.status)],
   ["Started", (run) => [moment(run.created), run.parent && h("div", "by ", runLink(run.parent))]],
   ["Updated", (run) => moment(run.updated)],
   ["Kept until", (run) => (run.status === "failed" && !run.expires ? "It is resolved" : moment(run.expires))],
@@ -213,6 +215,8 @@ function oneRun(signal, address) {
     if (!run) return h("div.card", empty("This run does not exist, or it has expired."));
     /** @type {[string, () => unknown][]} */
     const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]] : [["Delete run", remove]];
+    // Only a failed run of edition 2027, which does not expire, can be cancelled without undo.
+    if (run.status === "failed" && !run.expires) actions.unshift(["Cancel run", cancel]);
     if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal], ["Cancel and undo", undo]);
     if (["running", "failed"].includes(run.status)) actions.push(["Upgrade", () => askToUpgrade(title, address, view.refresh)]);
     // The key keeps a focused button from turning into another when the status changes.

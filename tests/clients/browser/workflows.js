@@ -87,4 +87,14 @@ withPage(async (page, refusals) => {
   await press("Cancel and undo");
   await confirm("Cancel and undo");
   await row(/delivered.*the run was cancelled/);
+
+  await post("Deploy", { source: 'export const stuck = workflow(async () => { throw "for good"; })', edition: 2027 });
+  await post("Start", { name: "stuck", id: "first", input: {} });
+  await follow("Workflows");
+  await follow("All runs");
+  await follow("stuck/first");
+  await see("for good");
+  await press("Cancel run");
+  await confirm("Cancel run");
+  await see("Cancelled");
 });
