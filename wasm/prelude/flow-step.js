@@ -4,15 +4,27 @@ import { hasReads } from "./bodies.js";
 import { rules } from "./edition.js";
 import { failureOf, textOf } from "./failures.js";
 import { resultOf } from "./flow-options.js";
-import { cancelLostTimers, hasCalls, hasRequests, unhandled } from "./host.js";
+import { fireTimersWithoutCalls, hasCalls, hasRequests, hasScriptTimers, unhandled } from "./host.js";
 
 /** @typedef {{ name: string, key: string, attempt: number, once: boolean }} Attempt */
 
-/** @returns {Error | undefined} The error for work that has failed unnoticed, or that would never be done. */
-function findLostWork() {
+/**
+ * Throws if work has failed unnoticed, or would never be done. A timer without an effect, such as that of a timeout which
+ * was not cleared, must not fail the step, because a `catch` would then undo work that has succeeded.
+ * @param {() => string} result Returns the step's result as JSON text. @param {() => Promise<void>} settle
+ */
+async function checkForLostWork(result, settle) {
   const [cause] = unhandled.values();
-  if (unhandled.size) return new Error(`the step did not await this failure: ${textOf(cause)}`, { cause });
-  return cancelLostTimers("the step", "await them, or clear them");
+  if (unhandled.size) throw new Error(`the step did not await this failure: ${textOf(cause)}`, { cause });
+  if (!hasScriptTimers()) return;
+  const before = result();
+  let hasCalled = false;
+  fireTimersWithoutCalls(() => (hasCalled = true));
+  await settle();
+  unhandled.clear();
+  if (hasCalled || hasScriptTimers() || result() !== before) {
+    throw new Error("the step ended before its timers, whose work would be lost: await them, or clear them");
+  }
 }
 
 /**
@@ -21,19 +33,20 @@ function findLostWork() {
  * @returns {Promise<string>} The attempt's report, as JSON text.
  */
 export async function runStep({ work, large }, { name, key, attempt }, idle) {
+  // A call that the step has not awaited may still fail.
+  const settle = () => idle(() => !hasCalls() && !(hasReads() && hasRequests()));
   let hasReturned = false;
   let json, described;
   try {
     const result = await work({ key, attempt });
     hasReturned = true;
     json = resultOf(result, name, large);
+    await settle();
+    if (rules().refusesLosses) await checkForLostWork(() => resultOf(result, name, large), settle);
   } catch (error) {
     described = failureOf(error, hasReturned);
+    await settle();
   }
-  // A call that the step has not awaited may still fail.
-  await idle(() => !hasCalls() && !(hasReads() && hasRequests()));
-  const lost = !described && rules().refusesLosses && findLostWork();
-  if (lost) described = failureOf(lost, true);
   const [unawaited] = [...unhandled.values()].slice(0, 1).map(textOf);
   const outcome = described ? `"error":${JSON.stringify(described.failure)}` : `"result":${json}`;
   return `{${outcome},"details":${JSON.stringify({ thrown: JSON.stringify(described?.thrown), unawaited })}}`;

@@ -57,6 +57,8 @@ const waiting = new Map();
 const inFlight = new Permits(IN_FLIGHT_MAX);
 /** How many calls are in flight or queued. */
 let calls = 0;
+/** If this is set, no call is made any more, and each is reported here. @type {(() => void) | undefined} */
+let onBlockedCall;
 /** @type {Map<number, { due: number, run: () => void, repeats: boolean, isOfScript: boolean }>} */
 const timers = new Map();
 /** The rejected promises that have no handler, with their reasons. @type {Map<unknown, unknown>} */
@@ -104,6 +106,7 @@ export function watch(stream, onLeft) {
  * @param {() => Promise<T>} begin
  */
 export async function inTurn(begin) {
+  if (onBlockedCall) await new Promise(onBlockedCall);
   calls++;
   const turn = inFlight.take();
   if (turn) await turn;
@@ -121,6 +124,7 @@ export async function inTurn(begin) {
  * @param {Promise<T>} call
  */
 export function pending(call) {
+  if (onBlockedCall) return new Promise(onBlockedCall).then(() => call);
   calls++;
   return call.finally(() => calls--);
 }
@@ -156,6 +160,7 @@ export const clearTimeout = (id) => void timers.delete(id);
 export const hasCalls = () => calls > 0;
 export const hasRequests = () => waiting.size > watches;
 export const hasTimers = () => timers.size > 0;
+export const hasScriptTimers = () => [...timers.values()].some((one) => one.isOfScript);
 export const hasScriptTimeouts = () => [...timers.values()].some((one) => one.isOfScript && !one.repeats);
 
 /**
@@ -177,6 +182,23 @@ export function cancelLostTimers(what, advice) {
   const lost = [...timers].filter(([, one]) => one.isOfScript);
   for (const [id] of lost) timers.delete(id);
   return lost.length ? new Error(`${what} ended before ${lost.length} of its timers, whose work would be lost: ${advice}`) : undefined;
+}
+
+/**
+ * Runs the script's timers at once, to see what they would do. This instance can never call or log again.
+ * @param {() => void} onCall Is told of each call that the script attempts.
+ */
+export function fireTimersWithoutCalls(onCall) {
+  const real = host;
+  host = (operation, ...args) => (operation === "log" ? undefined : real(operation, ...args));
+  onBlockedCall = onCall;
+  for (const [id, one] of [...timers].sort(([, a], [, b]) => a.due - b.due)) {
+    try {
+      if (one.isOfScript && timers.has(id)) one.run();
+    } catch {
+      // An error has no effect outside the instance.
+    }
+  }
 }
 
 /**

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// A rehearsal is abandoned when it has asked for more steps than this.
 const CLEANUP_STEPS_MAX: usize = 16;
-/// A longer sleep is never taken for a part of the cleanup.
+/// A longer sleep is not taken for a part of the cleanup, unless the run is already undoing.
 const CLEANUP_SLEEP_MAX: Duration = Duration::from_secs(600);
 
 /// A copy of a journal that is replayed to its end, with null as each further result, and then discarded.
@@ -49,10 +49,11 @@ impl Rehearsal {
         let latest = steps.values().map(|row| row.after).max().unwrap_or_default();
         for (key, row) in steps.iter_mut().filter(|(_, row)| is_running && row.order == 0) {
             let is_pause = row.kind == Kind::Sleep && row.due <= row.started.map(|at| at.plus(CLEANUP_SLEEP_MAX));
-            if is_work(row) || may_sleep && is_pause && row.after == latest {
+            // A second cancellation must not cut short the cleanup of the first, however long that waits.
+            if is_work(row) || may_sleep && (is_pause || state.was_thrown) && row.after == latest {
                 row.finish(state, StepStatus::Completed);
                 row.memo.is_pretended = true;
-                self.has_slept |= row.kind == Kind::Sleep;
+                self.has_slept |= !is_work(row);
                 self.rows.push(key.clone());
             }
         }

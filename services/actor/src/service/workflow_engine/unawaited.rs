@@ -32,6 +32,9 @@ impl Journal {
         if has_more || self.in_flight() > 0 || self.state.finished != finished {
             return has_more;
         }
+        // The loser of a race counts as handled, so nothing else would show that it has lost its retries.
+        let failed = self.steps.values().filter(|row| row.has_failed() && row.order > end.after);
+        warnings.extend(failed.map(|row| format!("{:?} has failed, and the function ended without it", row.name)));
         self.conclude(end.unawaited.take().map_or(end, |failure| *failure));
         self.is_running()
     }

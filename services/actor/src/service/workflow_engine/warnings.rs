@@ -69,7 +69,8 @@ impl Journal {
 
     /// Names the work that a cancellation has stopped, because only its author knows whether it was cleanup.
     fn stopped_work(&self) -> Option<String> {
-        let work = self.steps.values().filter(|row| matches!(row.kind, Kind::Step | Kind::Child));
+        // A second cancellation may have stopped a sleep or a wait that led to the cleanup of the first.
+        let work = self.steps.values().filter(|row| row.kind.has_effects() || self.state.was_thrown);
         let names: Vec<_> =
             work.filter(|row| row.is_cancelled(&self.state)).map(|row| format!("{:?}", row.name)).collect();
         let advice = "If that was cleanup, such as a refund, do it by hand and give it the option cancellable: false";

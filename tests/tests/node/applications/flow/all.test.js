@@ -80,6 +80,28 @@ export const aSecondUndoThrowsAgainIn2026 = test(async (t) => {
   const run = await start(t, "1", "old");
   t.equal((await run.cancel(true)).shown, "running, a cancelled, b waiting");
   t.equal((await run.cancel(true)).shown, "cancelled, a cancelled, b cancelled");
+  includes(t, (await run.status()).warnings, '"b"');
+});
+
+export const aSecondUndoLetsTheFirstFinishIn2026 = test(async (t) => {
+  const source = `export const old = workflow((flow) => flow.waitFor("a").finally(async () => {
+    await (flow.id === "sleep" ? flow.sleep("4h") : flow.waitFor("b", { timeout: "4h" }));
+    await flow.step("refund", () => 1);
+  }))`;
+  await t.owner.workflow.deploy({ source });
+  for (const [id, shown] of Object.entries({ sleep: "4h completed", wait: "b timed_out" })) {
+    const run = await start(t, id, "old");
+    await run.cancel(true);
+    t.equal((await run.cancel(true)).shown, `cancelled, a cancelled, ${shown}, refund completed`);
+  }
+});
+
+export const onlyATimerWithAnEffectFailsItsStep = test(async (t) => {
+  const { status, warnings } = await (await start(t, "timeouts")).status();
+  t.equal([status, warnings], ["completed", []]);
+  for (const id of ["timer", "timerChain", "lateResult"]) includes(t, (await (await start(t, id)).status()).error, "timers");
+  const { runs } = await t.owner.workflow.list({ name: "cases" });
+  t.ok(runs.every((run) => run.id !== "never"), "the call of a lost timer must not be made");
 });
 
 export const aWaitStaysOpen = test(async (t) => {
@@ -115,6 +137,7 @@ export const unawaitedFailuresFailTheRun = test(async (t) => {
     t.equal((await run.retry()).status, "completed", id);
   }
   for (const id of ["handled", "lostRace"]) includes(t, (await (await start(t, id)).status()).shown, "completed, mail failed");
+  includes(t, (await t.owner.workflow.status({ name: "cases", id: "lostRace" })).warnings, '"mail" has failed');
   const { shown, result, warnings } = await (await start(t, "chained")).status();
   t.equal([shown, result], ["completed, first completed", []]);
   includes(t, warnings, '"second" did not begin');

@@ -1,9 +1,10 @@
-/* global workflow */
+/* global commons, workflow */
 
 const CLEANUP = { cancellable: false };
 const work = () => 1;
 const ignore = () => {};
 const fail = () => Promise.reject(new Error("down"));
+const pause = () => new Promise((resolve) => setTimeout(resolve, 5000));
 const flaky = ({ attempt }) => attempt > 1 || fail();
 
 /** Waits for a signal that never comes, and cleans up when that throws. */
@@ -86,7 +87,22 @@ const kinds = {
     return flow.restart("nothing");
   },
   insideStep: (flow) => flow.step("mail", (attempt) => void flaky(attempt)),
-  timer: (flow) => flow.step("mail", ({ attempt }) => attempt > 1 || setTimeout(work, 5000)),
+  timer: (flow) => flow.step("mail", ({ attempt }) => attempt > 1 || void pause().then(() => commons.workflow.start({ name: "cases", id: "never" }))),
+  timerChain: (flow) => flow.step("mail", ({ attempt }) => attempt > 1 || void pause().then(pause)),
+  lateResult: (flow) =>
+    flow.step("mail", ({ attempt }) => {
+      const results = [];
+      if (attempt === 1) pause().then(() => results.push(1));
+      return results;
+    }),
+  async timeouts(flow) {
+    await flow.step("race", () => Promise.race([work(), pause().then(fail)]));
+    await flow.step("signal", () => void AbortSignal.timeout(5000));
+    await flow.step("controller", () => {
+      const controller = new AbortController();
+      setTimeout(() => controller.abort(), 5000);
+    });
+  },
   handled: (flow) => void flow.step("mail", fail).catch(ignore),
   lostRace: (flow) => Promise.race([flow.step("mail", fail, { backoff: "1h" }), flow.sleep("1m")]),
   chained(flow) {
