@@ -108,7 +108,9 @@ export async function faultOf(one, ending) {
   if (status !== "failed") return "it did not end";
   // Stopping is always safe, so the plain cases must be required to finish.
   const handlesFailure = executions.some(({ callsAfterFailure }) => callsAfterFailure);
-  const hasExcuse = one.retry === "afresh" ? payments.length && (handlesFailure || !one.hasKeys) : handlesFailure || one.isEdited;
+  // A refund after a successful request looks like one after a response whose body reports a failure.
+  const mayBeUnsafe = handlesFailure || !one.hasKeys || payments.some((payment) => payment.startsWith("refund"));
+  const hasExcuse = one.retry === "afresh" ? payments.length && mayBeUnsafe : handlesFailure || one.isEdited;
   if (!hasExcuse) return "it stopped for no reason";
   return REMEDY.test(error) ? undefined : "it failed without a remedy";
 }

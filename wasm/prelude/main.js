@@ -169,6 +169,15 @@ function checkTopLevel() {
   );
 }
 
+/**
+ * Refuses a misspelt option. An export of this name that is no string, such as a function, is the script's own.
+ * @param {{ retry?: unknown } | undefined} owner
+ */
+function checkRetry(owner) {
+  if (!rules().refusesLosses || typeof owner?.retry !== "string" || ["resume", "afresh"].includes(owner.retry)) return;
+  throw new TypeError(`the export retry is "resume" or "afresh", not ${JSON.stringify(owner.retry)}`);
+}
+
 /** @param {string} entrypoint @param {number} flags @param {ArrayBuffer} body */
 async function invoke(entrypoint, flags, body) {
   try {
@@ -179,12 +188,16 @@ async function invoke(entrypoint, flags, body) {
     if (isTestFile) return answer(await runTest(module.exports, decode(body)));
     isCall = (flags & HAS_REQUEST) !== 0;
     if (entrypoint === ENDPOINTS_ENTRYPOINT) {
+      if (!(flags & HAS_REQUEST)) checkRetry(module.exports);
       if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
       if (module.exports?.retry === "afresh") await call(RETRY_AFRESH, "");
       return void (response = await answerEndpoint(module.exports, decode(body)));
     }
     const handler = findHandler(module.exports, entrypoint);
-    if (!(flags & HAS_REQUEST)) return answer(null);
+    if (!(flags & HAS_REQUEST)) {
+      [module.exports, handler].forEach(checkRetry);
+      return answer(null);
+    }
     if (module.exports.retry === "afresh" || handler.retry === "afresh") await call(RETRY_AFRESH, "");
     if (typeof handler.fetch !== "function") return await invokePlain(handler, body);
     const content = visitor?.has_more ? requestBody(body, requestHeaders()) : body.byteLength ? body : null;

@@ -54,6 +54,7 @@ const CASES: &[Case] = &[
     ("afresh poll", 0, &["ok ready Debit"], &[Mutant::RenewKeyed, Mutant::KeepUnkeyed]),
     ("afresh payment", 0, &["stopped new Debit", "stopped new", "ok new Debit POST"], &[Mutant::EmptyAfterPayment]),
     ("afresh refund", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::EmptyAfterPayment]),
+    ("afresh sold out", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::TrustStatus]),
 ];
 const SEEDS: u64 = 60;
 /// The number of attempts after which there are no more faults.
@@ -248,6 +249,11 @@ impl Code<'_> {
                 let status = self.status("jobs").await?;
                 self.set(&status).await?;
                 require(status == "ready")
+            }
+            "afresh sold out" => {
+                self.pay("Debit", "order").await?;
+                let is_sent = self.status("jobs").await? == "ready" && self.post().await;
+                if is_sent { Ok(()) } else { self.pay("Credit", "order").await.and(require(false)) }
             }
             "afresh payment" => {
                 self.pay("Debit", "").await?;

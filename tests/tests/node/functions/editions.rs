@@ -289,3 +289,15 @@ async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn the_edition_refuses_a_misspelt_retry() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
+    for (name, edition, retry) in [("misspelt", 2027, "'fresh'"), ("old", 2026, "'fresh'"), ("own", 2027, "() => 1")] {
+        let source = format!("export const retry = {retry}; export default () => ({{}})");
+        let refusal = node.caller().deploy(name, &source, json!({ "edition": edition })).await.err();
+        let names_option = refusal.map(|error| format!("{error:#}").contains("the export retry"));
+        assert_eq!(names_option, (name == "misspelt").then_some(true), "{name}");
+    }
+    Ok(())
+}

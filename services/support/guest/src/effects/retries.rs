@@ -227,8 +227,8 @@ impl Effects {
         let name = self.lock().pass.bypassed_payment()?.name();
         Some(unsafe_retry(format!(
             "an earlier attempt may have made a payment with the call {name}, and the code no longer does the same up \
-             to that call. Restore the earlier code, or begin again under a new id. A run can be retried with afresh \
-             and force"
+             to that call, or would repeat a request that it may have refunded. Restore the earlier code, or begin \
+             again under a new id. A run can be retried with afresh and force"
         )))
     }
 }

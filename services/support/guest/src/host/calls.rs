@@ -68,7 +68,7 @@ impl GuestHost<'_, '_> {
             return Ok(Box::pin(async move {
                 if let Some(reply) = effects.replay(recorded).await {
                     self.check_form(&call, sent, &reply).await;
-                    return self.replay_read(read, reply).await;
+                    return self.replay_read(&call, read, reply).await;
                 }
                 let reply = self.send(GuestCall { request_id, ..call }).await;
                 observe(Source::Read, &reply);

@@ -10,7 +10,7 @@ use crate::gateway::GuestCall;
 use crate::journal::entry::{Digest, Entry, RequestKey, digest};
 use crate::journal::mutants::Mutant;
 use crate::journal::pass::Begun;
-use crate::journal::records::{Known, records_of, replaces_fields};
+use crate::journal::records::{Known, expanded_in, records_of, replaces_fields};
 use crate::journal::target::{Target, changes, checks_versions, is_set, operation, parts, version};
 use crate::reasons::unsafe_retry;
 use sdk::{Error, Reason, Result};
@@ -40,6 +40,7 @@ pub struct RecordRead {
     is_of_records: bool,
     asked: Target,
     has_query: bool,
+    expands: bool,
 }
 
 /// The present state of a replayed record.
@@ -65,9 +66,15 @@ impl GuestHost<'_, '_> {
         let (request, endpoint) = self.parse_in_retry(call)?;
         let (reach, records) = (Target::of_read(call, endpoint.as_ref(), &request), Target::of_records(call, &request));
         self.effects.lock().pass.addressed.reads.insert(reach.clone());
-        let has_query = is_set(&request["query"]);
+        let (has_query, expands) = (is_set(&request["query"]), is_set(&request["expand"]));
         let hidden = self.effects.lock().pass.written_since(key);
-        Some(RecordRead { hidden, is_of_records: records.is_some(), asked: records.unwrap_or(reach), has_query })
+        Some(RecordRead {
+            hidden,
+            is_of_records: records.is_some(),
+            asked: records.unwrap_or(reach),
+            has_query,
+            expands,
+        })
     }
 
     /// Tells the pass what the write with the digest `body` changes.
@@ -92,11 +99,19 @@ impl GuestHost<'_, '_> {
     /// Gives the code a stored reply, unless that would hide one of its own writes from it.
     pub(super) async fn replay_read(
         &self,
+        call: &GuestCall,
         read: Option<RecordRead>,
         reply: Result<StreamReply>,
     ) -> Result<StreamReply> {
         let Some(read) = read else { return reply };
-        let records = read.records(&reply);
+        let mut records = read.records(&reply);
+        let guards_expanded = read.expands && self.effects.lock().pass.is_guarded();
+        if guards_expanded && let Ok(reply) = &reply {
+            match Box::pin(self.expanded_records(call, &read.asked, reply)).await {
+                Ok(expanded) => records.extend(expanded),
+                Err(error) => self.interrupt(error).await,
+            }
+        }
         let asked = Some(&read.asked).filter(|asked| !asked.id.is_empty());
         let is_read = |target: &Target| asked == Some(target) || records.iter().any(|(record, _)| record == target);
         if read.hidden.iter().any(is_read) {
@@ -106,6 +121,24 @@ impl GuestHost<'_, '_> {
             self.note_replayed(record, known);
         }
         reply
+    }
+
+    async fn expanded_records(
+        &self,
+        call: &GuestCall,
+        table: &Target,
+        reply: &StreamReply,
+    ) -> Result<Vec<(Target, Known)>> {
+        let Some((database, _)) = table.place.split_once('/') else { return Ok(vec![]) };
+        let key = format!("{} {database}", table.service);
+        let is_known = self.counts().schemas.contains_key(&key);
+        if !is_known {
+            let schema = self.read_schema(call, database).await?;
+            self.counts().schemas.insert(key.clone(), schema);
+        }
+        let (reply, counts) = (json_of(reply), self.counts());
+        let records = reply["records"].as_array().into_iter().flatten().chain([&reply["record"]]);
+        Ok(records.flat_map(|record| expanded_in(table, record, &counts.schemas[&key])).collect())
     }
 
     fn note_replayed(&self, record: Target, known: Known) {

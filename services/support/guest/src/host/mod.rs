@@ -74,6 +74,8 @@ pub struct Counts {
     returned: Returned,
     /// The renames of each table whose replayed records have been checked for an old form.
     renames: BTreeMap<String, old_forms::Renames>,
+    /// The schema of each database from which the code has got replayed records through `expand`.
+    schemas: BTreeMap<String, serde_json::Value>,
     /// The records that the code has last got from an earlier attempt.
     replayed_records: BTreeSet<Target>,
     /// Is held while a write to such a record is in flight.

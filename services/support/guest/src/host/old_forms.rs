@@ -52,7 +52,8 @@ impl GuestHost<'_, '_> {
         Ok(reply["records"].as_array().into_iter().flatten().chain([&reply["record"]]).any(lacks_new_name))
     }
 
-    async fn read_renames(&self, call: &GuestCall, database: &str, table: &str) -> Result<Renames> {
+    /// Returns the description of a database, or null if it is missing or hidden.
+    pub(super) async fn read_schema(&self, call: &GuestCall, database: &str) -> Result<Value> {
         // The schema of a host or of an installation is visible only to code that has that right itself.
         let is_own = !call.service.contains('.');
         let question = GuestCall {
@@ -62,11 +63,15 @@ impl GuestHost<'_, '_> {
             request_id: String::new(),
             ..call.clone()
         };
-        let reply: Value = match gateway(self.cx)?.call(question).await {
-            Ok(reply) => serde_json::from_str(&reply).unwrap_or_default(),
-            Err(error) if matches!(error.code, 400 | 404) || error.code == 403 && !is_own => return Ok(vec![]),
-            Err(error) => return Err(error),
-        };
+        match gateway(self.cx)?.call(question).await {
+            Ok(reply) => Ok(serde_json::from_str(&reply).unwrap_or_default()),
+            Err(error) if matches!(error.code, 400 | 404) || error.code == 403 && !is_own => Ok(Value::Null),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn read_renames(&self, call: &GuestCall, database: &str, table: &str) -> Result<Renames> {
+        let reply = self.read_schema(call, database).await?;
         let lists = [&reply["tables"][table]["renamed"], &reply["retired"][table]];
         let names = lists.into_iter().filter_map(Value::as_object).flatten();
         Ok(names.filter_map(|(old, new)| Some((old.clone(), new.as_str()?.to_string()))).collect())

@@ -66,6 +66,8 @@ pub enum Mutant {
     ForgetEdition,
     /// A journal is emptied whatever payments it has.
     EmptyAfterPayment,
+    /// Only a payment after a failed request is taken for a refund.
+    TrustStatus,
     /// A write with a key gets a new request id when its journal is emptied.
     RenewKeyed,
     /// A write without a key keeps its request id when its journal is emptied.

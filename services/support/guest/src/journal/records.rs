@@ -1,7 +1,7 @@
 //! What a retry knows of the records that it has got from its journal, which may have been edited since.
 
 use super::target::{Target, text, version};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// A record as the invocation has last seen or written it. The default is a record that does not exist.
@@ -62,6 +62,24 @@ pub fn records_of(table: &Target, reply: &Value) -> Vec<(Target, Known)> {
         Some((Target { id, ..table.clone() }, Known::new(number, record)))
     };
     all.filter_map(identify).collect()
+}
+
+/// Returns the records that `expand` has added to a record of `table`. Their versions are not known, so they get the
+/// lowest, and any later version is compared by its fields.
+pub fn expanded_in(table: &Target, record: &Value, schema: &Value) -> Vec<(Target, Known)> {
+    let Some((database, name)) = table.place.split_once('/') else { return vec![] };
+    let mut found = vec![];
+    for (link, linked) in record["_expand"].as_object().into_iter().flatten() {
+        let referred = || schema["tables"][name]["references"][link].as_str()?.split_whitespace().next();
+        let Some(other) = link.split_once('.').map(|(referrer, _)| referrer).or_else(referred) else { continue };
+        let place = format!("{database}/{other}").replace('-', "_").to_ascii_lowercase();
+        let other = Target { place, ..table.clone() };
+        for record in linked.as_array().map_or(std::slice::from_ref(linked), Vec::as_slice) {
+            found.extend(records_of(&other, &json!({"record": record, "version": 1})));
+            found.extend(expanded_in(&other, record, schema));
+        }
+    }
+    found
 }
 
 /// The newest state of each record in any pass, because a later pass may not repeat the writes of an earlier one.

@@ -29,6 +29,7 @@ const timesOut = (task) => async (t) => {
 };
 export const anAbortedFetchIsNotSentAfterItsRefund = timesOut("abort");
 export const aFetchThatLostARaceIsNotSentAfterItsRefund = timesOut("race");
+export const aSecondFailureDoesNotHideALostRace = timesOut("raceAndMiss");
 
 const meetsEdit = (task, record, expected) => async (t) => {
   await prepare(t);
@@ -43,6 +44,25 @@ export const aDeletionKeepsAnEdit = meetsEdit("delete", CANCELLED, ["unsafe_retr
 export const anIncrementNeedsNoGuard = meetsEdit("increment", CANCELLED, ["ok", "cancelled"]);
 export const aNewFieldIsNoConflict = meetsEdit("transact", { added: 1 }, ["ok", "sent"]);
 export const parallelWritesAreNoConflict = meetsEdit("parallel", { added: 1 }, ["ok", "sent"]);
+export const anExpandedRecordKeepsAnEdit = meetsEdit("expand", CANCELLED, ["unsafe_retry", "cancelled"]);
+export const anExpandedRecordMayGainAField = meetsEdit("expand", { added: 1 }, ["ok", "sent"]);
+
+export async function aDenialRepeatsNoRequestBeforeARefund(t) {
+  const accepted = await prepare(t, 2, () => new Response(null, { status: 401 }));
+  for (const expected of ["function_failed", "function_failed", "ok"]) t.equal(await attempt(t, "resumed", { task: "declined" }), expected);
+  t.equal(accepted, ["/deliver", "/"]);
+}
+
+export async function aFinalFailureThatSendsAnAlertEnds(t) {
+  await prepare(t);
+  for (const expected of ["function_failed", "unsafe_retry"]) t.equal(await attempt(t, "resumed", { task: "alert" }), expected);
+}
+
+export async function aRefundAfterAnyResponseDoesNotRunAfresh(t) {
+  const accepted = await prepare(t, 0);
+  const call = () => attempt(t, "afresh", { key: "video", refunds: true });
+  t.equal([await call(), await call(), accepted, await balance(t)], ["unsafe_retry", "unsafe_retry", ["/"], 0]);
+}
 
 export async function aRepeatedPostIsLogged(t) {
   const accepted = await prepare(t, 2, () => new Response(null, { status: 404 }));

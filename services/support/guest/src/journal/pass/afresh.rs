@@ -15,7 +15,10 @@ impl Pass {
             return Some(format!("its call {} may have made a payment without a key", unnamed.name()));
         }
         let may_follow_failure = paid.follows_failure || self.entries.contains(&Entry::Incomplete);
-        may_follow_failure.then(|| format!("its call {last} may have made a payment after a request had failed"))
+        if may_follow_failure {
+            return Some(format!("its call {last} may have made a payment after a request had failed"));
+        }
+        paid.refund.map(|refund| format!("its call {} may have answered a reply with a refund", refund.name()))
     }
 
     /// Returns the number of the operator's last request to empty the journal, or 0.

@@ -4,6 +4,7 @@
 //! it are therefore never made again, and no new effect may precede it.
 
 use super::{Pass, Rejection};
+use crate::built_in::{CHARGES, CREDITS};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::journal::mutants::Mutant;
 use crate::journal::target;
@@ -19,7 +20,11 @@ pub struct Paid {
     in_progress: BTreeSet<RequestKey>,
     /// The fetches for which the code had stopped waiting.
     given_up: BTreeSet<RequestKey>,
+    /// The fetches that had no response at a credit, and so may have lost a race against a timer.
+    refunded: BTreeSet<RequestKey>,
     pub(super) follows_failure: bool,
+    /// A payment that may be a refund, because a reply before it may have reported a failure in its body.
+    pub(super) refund: Option<Write>,
 }
 
 /// The state of a fetch whose response is not complete.
@@ -50,8 +55,12 @@ impl Pass {
         let replies = latest_replies(&self.entries);
         let mut occurrences = BTreeMap::<Digest, u32>::new();
         let mut paid = Paid::default();
-        let mut last = 0;
+        let (mut last, mut may_know_result) = (0, false);
         for (at, entry) in self.entries.iter().enumerate() {
+            may_know_result |= match entry {
+                Entry::Reply(reply) => reply.is_fetch() || reply.source == Source::Read && !paid.payments.is_empty(),
+                _ => matches!(entry, Entry::Unanswered { .. }),
+            };
             let Some(write) = entry.write().filter(|write| self.may_pay(write)) else { continue };
             let request = digest(&(write.body, &write.key));
             let occurrence = occurrences.entry(request).or_default();
@@ -60,6 +69,9 @@ impl Pass {
             if !is_refused && !replies.get(&(request, *occurrence)).is_some_and(|reply| shows_no_effect(reply)) {
                 paid.payments.push(write.clone());
                 last = at;
+                if may_know_result && !is_one_of(&CHARGES, write) && !Mutant::TrustStatus.is_on() {
+                    paid.refund = Some(write.clone());
+                }
             }
         }
         for (request, reply) in latest_replies(&self.entries[..last]) {
@@ -69,10 +81,11 @@ impl Pass {
             }
         }
         for entry in &self.entries[..last] {
-            if let Entry::Unanswered { request, is_given_up } = entry {
+            if let Entry::Unanswered { request, is_given_up, may_be_refunded } = entry {
                 let fetches = if *is_given_up { &mut paid.given_up } else { &mut paid.in_progress };
                 fetches.insert(*request);
                 paid.follows_failure |= is_given_up;
+                paid.refunded.extend(may_be_refunded.then_some(*request));
             }
         }
         paid
@@ -95,7 +108,7 @@ impl Pass {
 
     /// A 401 or 403 after the last payment may mean that a token from before it has expired.
     fn may_renew_token(&self) -> bool {
-        self.follows_denial && self.mode.replaces_journal() && !self.paid.follows_failure
+        self.follows_denial && self.mode.replaces_journal() && !self.paid.follows_failure && self.paid.refund.is_none()
     }
 
     /// Returns whether a fetch must stay without a response, so that it times out as it did before a payment.
@@ -110,7 +123,8 @@ impl Pass {
 
     /// Returns whether a fetch such as a `POST` may be sent. One with a streamed body has no `request`.
     pub fn admits_unsafe_fetch(&mut self, request: Option<RequestKey>) -> bool {
-        let was_in_progress = request.is_some_and(|request| self.paid.in_progress.contains(&request));
+        let was_in_progress = request
+            .is_some_and(|request| self.paid.in_progress.contains(&request) && !self.paid.refunded.contains(&request));
         was_in_progress || self.may_renew_token() || self.admits_new_effect()
     }
 
@@ -129,14 +143,18 @@ impl Pass {
 
     /// Returns whether only a failure that a payment has followed explains why the pass has failed.
     pub fn has_final_failure(&self) -> bool {
-        self.has_replayed_final_failure && !self.has_replayed_failure && !self.has_new_failure() && !self.has_new_read
+        // A new read may explain it too, but waiting for another reply is not worth a `POST` at every attempt.
+        let may_wait = self.has_new_read && !self.has_sent_unsafe_fetch();
+        self.has_replayed_final_failure && !self.has_replayed_failure && !self.has_new_failure() && !may_wait
     }
 
     /// Adds a write to the entries. A payment is preceded by the fetches whose replies the journal does not have.
     pub(super) fn push_write(&mut self, write: &Write) {
         if !self.open_fetches.is_empty() && self.protects_payments() && self.may_pay(write) {
             for (request, progress) in &self.open_fetches {
-                let entry = Entry::Unanswered { request: *request, is_given_up: *progress == Progress::GivenUp };
+                let is_given_up = *progress == Progress::GivenUp;
+                let may_be_refunded = *progress == Progress::Waiting && is_one_of(&CREDITS, write);
+                let entry = Entry::Unanswered { request: *request, is_given_up, may_be_refunded };
                 if !self.entries.contains(&entry) {
                     self.entries.push(entry);
                 }
@@ -152,7 +170,7 @@ impl Pass {
             return;
         }
         for entry in &mut self.entries {
-            if let Entry::Unanswered { request, is_given_up: is_given_up @ false } = entry
+            if let Entry::Unanswered { request, is_given_up: is_given_up @ false, .. } = entry
                 && self.open_fetches.get(request).is_some_and(|progress| *progress != Progress::Receiving)
             {
                 *is_given_up = true;
@@ -160,6 +178,11 @@ impl Pass {
             }
         }
     }
+}
+
+fn is_one_of(endpoints: &[&str], write: &Write) -> bool {
+    let endpoint = write.endpoint.strip_prefix("host.").unwrap_or(&write.endpoint);
+    endpoints.iter().any(|name| name.eq_ignore_ascii_case(endpoint))
 }
 
 fn latest_replies(entries: &[Entry]) -> BTreeMap<RequestKey, &Observed> {
