@@ -413,6 +413,10 @@ api_types! {
         pub release: String,
         /// Whether it comes from a dead letter.
         pub is_replayed: bool,
+        /// Whether it may have had an effect under its id before it became a dead letter.
+        pub may_have_run: bool,
+        /// Until when a replay is certain to repeat no write. It is null before format 7.
+        pub repeatable_until: Option<wire::Rfc3339>,
     }
 
     /// Ends a call to a service, and posts its reply.

@@ -104,6 +104,7 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
     internal since(Format::V7) Command Protect(ProtectRequest) -> Done, key entity;
     internal since(Format::V7) Handler ExtendCall(ExtendCallRequest) -> Done;
+    internal since(Format::V7) Command CallExtended(CallExtendedRequest) -> Done, key entity;
     internal since(Format::V7) Handler ExtendSteps(ExtendStepsRequest) -> Done;
 }
 

@@ -5,6 +5,7 @@ use super::classes::{self, WORKER, append_log};
 use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::*;
+use super::workflow_engine::journal::REPEATABLE_FOR;
 use super::{inbox, protection};
 use crate::api::*;
 use sdk::prelude::*;
@@ -27,7 +28,10 @@ const RETRIES_MS: [u64; 14] =
     [100, 200, 500, 1000, 1000, 2000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 900_000];
 
 /// Appends a call. The caller must save the record.
-pub fn push(tx: &mut Tx, record: &mut Record, call: PendingCall) -> Result<()> {
+pub fn push(tx: &mut Tx, record: &mut Record, mut call: PendingCall) -> Result<()> {
+    if tx.is_active(Format::V7) && !call.may_have_run {
+        call.repeatable_until = Some(tx.now().plus(REPEATABLE_FOR));
+    }
     tx.put_at(&CALLS, &record.calls.push(), &call)?;
     if record.calls.len() == 1 { start(tx, call.id) } else { Ok(()) }
 }
@@ -98,6 +102,7 @@ fn keep_failed(
     let message =
         Message::default().id(failed.id.clone()).method(format!("{service}.{endpoint}")).args(request.clone());
     inbox::store_dead_letter(tx, record, DeadLetter::default().message(message).error(error).call(true))?;
+    failed.may_have_run = !is_refused;
     if is_refused {
         // The old id would only return the refusal again.
         failed.id = tx.new_id();
@@ -113,6 +118,24 @@ pub fn take_failed(tx: &mut Tx, letter: &DeadLetter) -> Result<Option<PendingCal
     let Some(failed) = tx.get_at(&FAILED_CALLS, &id)? else { return Ok(None) };
     protection::end(tx, id)?;
     tx.delete_at(&FAILED_CALLS, &id).map(|()| Some(failed))
+}
+
+impl PendingCall {
+    /// Returns whether the request ids of its earlier attempts may have expired.
+    pub(super) fn is_too_old(&self, now: Time) -> bool {
+        self.may_have_run && self.repeatable_until.is_some_and(|until| until < now)
+    }
+}
+
+/// Appends the call of a dead letter again. The caller must save the record.
+pub fn replay(tx: &mut Tx, record: &mut Record, letter: i64, call: PendingCall) -> Result<()> {
+    if call.is_too_old(tx.now()) {
+        return Err(runs::UNSAFE_RETRY.because(format!(
+            "the dead letter {letter} could repeat a write, because its request id was not renewed in time: check \
+             what the call has done, make it yourself if necessary, and delete the dead letter"
+        )));
+    }
+    push(tx, record, call.is_replayed(true))
 }
 
 /// Returns the scopes of a call. A replay has those that the class's script has now, because a deploy may have added or
@@ -148,7 +171,9 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     };
     let sender = sdk::screen::Sender::parse(pending.edition, &pending.release)?;
     let (reply, ignored) = load::gateway(&job)?.call_as(sender, call).await;
-    let is_refused = reply.as_ref().is_err_and(has_had_no_effect);
+    // A function that has been deleted refuses the call, whatever an earlier attempt has written.
+    let may_have_written = runs_function && (pending.may_have_run || job.is_repeated());
+    let is_refused = !may_have_written && reply.as_ref().is_err_and(has_had_no_effect);
     let answer = match reply.map_err(FailedAt::strip) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.

@@ -186,7 +186,7 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
             release: req.release.clone(),
             chain: other.clone(),
             trace: trace::save(&*tx),
-            is_replayed: false,
+            ..PendingCall::default()
         };
         calls::push(tx, record, call)?;
     }

@@ -105,7 +105,7 @@ pub fn replay_dead_letters(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result
     let counts = DeadLetterCounts { count: letters.len() as u32, remaining: record.dead_letters };
     for letter in letters {
         if let Some(call) = calls::take_failed(tx, &letter)? {
-            calls::push(tx, &mut record, call.is_replayed(true))?;
+            calls::replay(tx, &mut record, letter.id, call)?;
             continue;
         }
         inbox::push(tx, &mut record, Queued::default().message(letter.message).chain(inbox::new_chain()))?;

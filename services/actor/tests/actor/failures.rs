@@ -118,3 +118,37 @@ fn messages_wait_while_the_engine_is_busy_or_other_scripts_use_its_memory() {
     sandbox.advance(300 * SECOND);
     assert_eq!(tags(&sandbox, "a"), json!([1]));
 }
+
+/// A gateway whose calls all have an unknown outcome.
+struct Failing;
+
+impl Gateway for Failing {
+    fn call(&self, _: GuestCall) -> futures::future::BoxFuture<'static, Result<String>> {
+        Box::pin(async { Err(sdk::JOB_UNKNOWN.because("no answer").with_outcome(wire::Outcome::Unknown)) })
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_failed_call_is_replayed_only_if_its_request_id_was_always_renewed_in_time() {
+    for (days, is_safe) in [(30, true), (40, false)] {
+        let (sandbox, gateway) = empty();
+        deploy(&sandbox, "one");
+        sandbox.provide(Arc::new(SharedGateway(Arc::new(Failing))));
+        call(&sandbox, "a", json!({"calls": [{"service": "s", "endpoint": "E"}]})).unwrap();
+        (0..50).for_each(|_| sandbox.advance(7200 * SECOND));
+        // No timer fires within one advance, as in a pause.
+        for days in [8, days, 8] {
+            sandbox.advance(days * 86_400 * SECOND);
+        }
+        sandbox.provide(Arc::new(gateway.shared()));
+        let replay = sandbox.call(ReplayDeadLettersRequest::default().class(CLASS.into()).key("a".into()));
+        assert_eq!(replay.is_err_and(|error| error.is(&runs::UNSAFE_RETRY)), !is_safe);
+        settle(&sandbox);
+        let letters = dead_letters(&sandbox, "a").len();
+        assert_eq!((gateway.calls().len(), letters), if is_safe { (1, 0) } else { (0, 1) });
+    }
+}

@@ -116,6 +116,28 @@ export async function theFailedCallOfAnActorPaysOnceMonthsLater(t) {
 }
 
 /** @param {Test} t */
+export async function aReplayWhileTheFunctionIsMissingKeepsItsRequestId(t) {
+  const depot = await open(t);
+  const source = `export default async () => {
+    await commons.wallet.debit({ amount: 10, reference: "tea" });
+    if (!(await fetch("https://depot.example/", { method: "POST", body: "tea" })).ok) throw new Error("the depot is down");
+    return {};
+  }`;
+  const deploy = () => t.owner.function.deploy({ name: "ship", runtime: "js", source, scopes: ["wallet"] });
+  await deploy();
+  await t.owner.actor("Till", "a").make(["function", "Call", { name: "ship", request: {} }]);
+  await t.advance("1m");
+  t.expectFailure("the call function.Call of Till a is a dead letter");
+  depot.down = [];
+  for (const change of [() => t.owner.function.delete({ name: "ship" }), deploy]) {
+    await change();
+    await t.owner.actor.replayDeadLetters(TILL);
+    await t.advance("1m");
+  }
+  t.equal([depot.shipped, await balance(t)], [["tea"], 90]);
+}
+
+/** @param {Test} t */
 export async function theRefusedCallOfAnActorCanSucceedInAReplay(t) {
   await t.owner.actor("Till", "a").make(["wallet", "Debit", { amount: 30, reference: "fee" }]);
   await t.advance("1m");
