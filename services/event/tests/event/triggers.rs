@@ -219,7 +219,9 @@ fn a_conversion_after_an_import_returns_to_the_imported_position() {
 
 #[test]
 fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
-    for seed in 0..60 {
+    for seed in 0..120 {
+        // In half of the runs, events have keys, and most consumers let them overtake those of other keys.
+        let has_keys = seed >= 60;
         let (events, mut random) = (events(), StdRng::seed_from_u64(seed));
         let (mut name, mut group) = ("f".to_string(), "f".to_string());
         let (mut published, mut handled, mut pauses) = (vec![], String::new(), 0);
@@ -228,13 +230,18 @@ fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
                 events.call(replay(&letter.group).to(format!("function:{to}"))).unwrap();
             }
         };
-        join(&events, &name, "");
+        let mut member = subscription(&events, &name, "").outlasts_outages(has_keys);
+        events.call(member.clone()).unwrap();
         for step in 0..40 {
-            let running = next(&events, &name).filter(|_| random.random_bool(0.3));
+            if has_keys {
+                events.call(member.clone()).unwrap();
+            }
+            let running = next(&events, &name).filter(|_| random.random_bool(if has_keys { 0.8 } else { 0.3 }));
             match random.random_range(0..10) {
                 0..4 => {
                     published.push(format!("{step:02}"));
-                    publish(&events, &format!("{step:02} "));
+                    let key = if has_keys { ["", "a", "a", "b"][random.random_range(0..4)] } else { "" };
+                    publish_as(&events, &format!("{step:02} "), key);
                 }
                 change @ 4..7 => {
                     let old = std::mem::replace(&mut name, format!("f{step}"));
@@ -243,7 +250,9 @@ fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
                         5 => leave(&events, &old),
                         _ => {}
                     }
-                    join(&events, &name, if group == name { "" } else { &group });
+                    member = subscription(&events, &name, if group == name { "" } else { &group });
+                    member.outlasts_outages = has_keys && random.random_bool(0.8);
+                    events.call(member.clone()).unwrap();
                     leave(&events, &old);
                 }
                 7 if pauses < 3 => {
