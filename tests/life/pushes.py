@@ -273,7 +273,8 @@ def roll_back(shop: Shop, variant: str) -> None:
         # The last push followed the restore of a database. Undoing it would put the old schema under the new code.
         return
     intend(shop, releases[-2:][0])
-    if attempt(shop, "rollback"):
+    flags = ["--waiting-events", "deliver"] if any(release.has_edition for release in releases) else []
+    if attempt(shop, "rollback", *flags):
         require(len(releases) > 1, "the first release was rolled back", releases)
         undone = releases.pop()
         if undone.has_edition and undone.form.title != releases[-1].form.title:

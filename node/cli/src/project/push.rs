@@ -80,8 +80,11 @@ fn push(account: &Account, file: &File, asked: &Push, format: Format) -> Result<
     let me = account.identity()?;
     build::run(file, if asked.watch { build::Apps::Missing } else { build::Apps::All })?;
     let Push { dry_run, watch, prune, breaking, rerun, force, .. } = *asked;
-    let choice = |word| if word == "discard" { WaitingEvents::Discard } else { WaitingEvents::Deliver };
-    let waiting_events = asked.waiting_events.as_deref().map(choice);
+    let waiting_events = asked.waiting_events.as_deref().map(parse_waiting_events);
     let flags = PushFlags { dry_run, watch, prune, breaking, rerun, force, waiting_events, urls: asked.urls.clone() };
     Ok(account.push(&me, file, &flags, &Terminal(format))?)
+}
+
+pub(super) fn parse_waiting_events(word: &str) -> WaitingEvents {
+    if word == "discard" { WaitingEvents::Discard } else { WaitingEvents::Deliver }
 }

@@ -2,6 +2,7 @@
 
 use super::Result;
 use super::adapters::{Terminal, connect};
+use super::push::parse_waiting_events;
 use crate::connect::ConnectArgs;
 use crate::function::rows;
 use crate::output::{self, Format};
@@ -25,11 +26,15 @@ pub struct Rollback {
     /// Roll back even though the data no longer fits the previous release
     #[arg(long)]
     force: bool,
+    /// What a returning trigger does with the events since its removal
+    #[arg(long, value_name = "CHOICE", value_parser = ["deliver", "discard"])]
+    waiting_events: Option<String>,
 }
 
 pub fn roll_back(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()> {
     let folder = asked.folder.clone().or_else(|| Path::new(file::NAME).exists().then(|| ".".into()));
-    let flags = RollbackFlags { folder, dry_run: asked.dry_run, force: asked.force };
+    let waiting_events = asked.waiting_events.as_deref().map(parse_waiting_events);
+    let flags = RollbackFlags { folder, dry_run: asked.dry_run, force: asked.force, waiting_events };
     Ok(connect(target)?.roll_back(&flags, &Terminal(format))?)
 }
 

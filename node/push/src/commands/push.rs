@@ -23,6 +23,8 @@ use crate::report::{Report, Reporter, Verbosity, count};
 use crate::review;
 use wire::Edition;
 
+pub use crate::review::backlog::WaitingEvents;
+
 /// The flags of `commons push`.
 #[derive(Default)]
 pub struct PushFlags {
@@ -34,13 +36,6 @@ pub struct PushFlags {
     pub force: bool,
     pub waiting_events: Option<WaitingEvents>,
     pub urls: Vec<String>,
-}
-
-/// What becomes of the events that have waited for a returning trigger.
-#[derive(Clone, Copy, PartialEq)]
-pub enum WaitingEvents {
-    Deliver,
-    Discard,
 }
 
 impl Account {
@@ -86,7 +81,9 @@ impl Pusher<'_> {
         let has_changes = !plan.pending.migrations.is_empty() || plan.steps.iter().any(Step::is_change);
         let age = if has_changes { self.old_checkout(&plan, &history) } else { None };
         plan.objections.splice(..0, environment.into_iter().chain(age));
-        self.review_waiting_events(&plan.steps, &history)?;
+        let has_undone_release = history.0.iter().any(|release| release.status != Status::Done);
+        let backlogs = review::backlog::find(api, &plan.steps, has_undone_release);
+        review::backlog::need_choice(report, &backlogs, asked.waiting_events, asked.dry_run)?;
         self.review(&plan)?;
         if asked.dry_run {
             return review::push::preview(api, report, plan.steps, &plan.pending.migrations);
@@ -168,35 +165,6 @@ impl Pusher<'_> {
             report.warn("this push would need --force");
         }
         review::pinned::warn_of_runs(api, report, &plan.steps);
-        Ok(())
-    }
-
-    /// Asks for a choice that `--force` cannot make, because either answer can be the harmful one.
-    fn review_waiting_events(&self, steps: &[Step], history: &History) -> Result<()> {
-        let has_undone_release = history.0.iter().any(|release| release.status != Status::Done);
-        let mut undecided = vec![];
-        for backlog in review::backlog::find(self.api, steps) {
-            match self.asked.waiting_events {
-                Some(WaitingEvents::Deliver) => self.report.remark(&backlog.start("with")),
-                Some(WaitingEvents::Discard) => self.report.remark(&backlog.start("without")),
-                None if backlog.needs_choice && (backlog.is_known || has_undone_release) => {
-                    undecided.push(backlog.start("with"))
-                }
-                None => self.report.warn(&backlog.warning()),
-            }
-        }
-        if undecided.is_empty() {
-            return Ok(());
-        }
-        let question = format!(
-            "{}. If other code has done their work meanwhile, pass `--waiting-events discard`, and otherwise \
-             `--waiting-events deliver`",
-            undecided.join(", and ")
-        );
-        if !self.asked.dry_run {
-            return Err(Error::Run(format!("{question}. Nothing was changed")));
-        }
-        self.report.warn(&question);
         Ok(())
     }
 

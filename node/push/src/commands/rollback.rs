@@ -15,6 +15,7 @@ use crate::model::history::{History, Release, Status};
 use crate::model::project::{Options, Project};
 use crate::report::{Report, Reporter, Verbosity, count};
 use crate::review;
+use crate::review::backlog::WaitingEvents;
 use crate::tools::Tools;
 use std::path::PathBuf;
 
@@ -24,6 +25,7 @@ pub struct RollbackFlags {
     pub folder: Option<PathBuf>,
     pub dry_run: bool,
     pub force: bool,
+    pub waiting_events: Option<WaitingEvents>,
 }
 
 impl Account {
@@ -46,7 +48,8 @@ impl Account {
         let project = project(api.tools, asked, &history)?;
         let (number, earlier) = previous(api, &history, &project)?;
 
-        let options = Options { account: account.clone(), scopes, ..Options::default() };
+        let discards_waiting_events = asked.waiting_events == Some(WaitingEvents::Discard);
+        let options = Options { account: account.clone(), scopes, discards_waiting_events, ..Options::default() };
         let mut plan = plan_restore(api, &report, &options, &project, &earlier)?;
         if plan.mistakes.is_empty() && history.in_effect(&project).is_some_and(|release| release.status == Status::Done)
         {
@@ -65,7 +68,8 @@ impl Account {
         }
         objections.iter().for_each(|why| report.warn(why));
         earlier.migrations.iter().for_each(|name| report.warn(&format!("what the migration {name} has written stays")));
-        review::backlog::find(api, &plan.steps).iter().for_each(|backlog| report.warn(&backlog.warning()));
+        let backlogs = review::backlog::find(api, &plan.steps, true);
+        review::backlog::need_choice(&report, &backlogs, asked.waiting_events, asked.dry_run)?;
         review::pinned::warn_of_runs(api, &report, &plan.steps);
         if asked.dry_run {
             let all = Vec::from_iter(&plan.steps);

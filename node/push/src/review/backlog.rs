@@ -2,6 +2,7 @@
 //! only the user knows that.
 
 use crate::api::calls::Reader;
+use crate::error::{Error, Result};
 use crate::fetch::work;
 use crate::model::edition::Policy;
 use crate::model::file::dotted;
@@ -9,34 +10,66 @@ use crate::model::step::{Action, Step};
 use crate::plan::triggers::{gained, has_successor, lost, new_group, old_group, predecessor, resumes};
 use crate::report::{Report, count};
 
+/// What becomes of the events that have waited for a returning trigger.
+#[derive(Clone, Copy, PartialEq)]
+pub enum WaitingEvents {
+    Deliver,
+    Discard,
+}
+
 /// The events from before the release with which a returning trigger would start.
 pub struct Backlog {
     path: String,
     topic: String,
     events: String,
     advice: String,
-    /// Whether a push must be told what to do with them.
-    pub needs_choice: bool,
-    /// Whether the group could be read. Otherwise the trigger may simply be new.
-    pub is_known: bool,
+    /// Whether the release must be told what to do with them.
+    needs_choice: bool,
 }
 
 impl Backlog {
     /// Says that the trigger starts `with` or `without` these events.
-    pub fn start(&self, preposition: &str) -> String {
+    fn start(&self, preposition: &str) -> String {
         format!("{} starts in the topic {} {preposition} {}", self.path, self.topic, self.events)
     }
 
-    pub fn warning(&self) -> String {
+    fn warning(&self) -> String {
         format!("{}. {}", self.start("with"), self.advice)
     }
 }
 
-pub fn find(api: &Reader, steps: &[Step]) -> Vec<Backlog> {
+/// Asks for a choice that `--force` cannot make, because either answer can be the harmful one.
+pub fn need_choice(report: &Report, backlogs: &[Backlog], choice: Option<WaitingEvents>, dry_run: bool) -> Result<()> {
+    let mut undecided = vec![];
+    for backlog in backlogs {
+        match choice {
+            Some(WaitingEvents::Deliver) => report.remark(&backlog.start("with")),
+            Some(WaitingEvents::Discard) => report.remark(&backlog.start("without")),
+            None if backlog.needs_choice => undecided.push(backlog.start("with")),
+            None => report.warn(&backlog.warning()),
+        }
+    }
+    if undecided.is_empty() {
+        return Ok(());
+    }
+    let question = format!(
+        "{}. If other code has done their work meanwhile, pass `--waiting-events discard`, and otherwise \
+         `--waiting-events deliver`",
+        undecided.join(", and ")
+    );
+    if !dry_run {
+        return Err(Error::Run(format!("{question}. Nothing was changed")));
+    }
+    report.warn(&question);
+    Ok(())
+}
+
+/// A trigger whose group cannot be read may simply be new, so it needs a choice only with `may_return`.
+pub fn find(api: &Reader, steps: &[Step], may_return: bool) -> Vec<Backlog> {
     let (all, mut found) = (Vec::from_iter(steps), vec![]);
     for step in steps {
         if step.entry.is_installation() && step.action != Action::Leave {
-            found.extend(find(&api.inside(&step.entry.name[0]), &step.inner));
+            found.extend(find(&api.inside(&step.entry.name[0]), &step.inner, may_return));
         }
         let Some(topic) = gained(step).filter(|_| predecessor(&all, step).is_none()) else { continue };
         let name = new_group(step);
@@ -47,9 +80,10 @@ pub fn find(api: &Reader, steps: &[Step]) -> Vec<Backlog> {
             Ok(_) => continue,
             Err(why) => format!("any events since a rollback removed it (they cannot be counted: {})", why.detail()),
         };
-        let needs_choice = Policy::of(step.entry.spec.edition()).asks_about_waiting_events;
+        let needs_choice =
+            Policy::of(step.entry.spec.edition()).asks_about_waiting_events && (group.is_ok() || may_return);
         let (path, advice) = (dotted(&step.entry.path), advice(api, topic, &name));
-        found.push(Backlog { path, topic: topic.into(), events, advice, needs_choice, is_known: group.is_ok() });
+        found.push(Backlog { path, topic: topic.into(), events, advice, needs_choice });
     }
     found
 }

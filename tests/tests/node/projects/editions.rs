@@ -237,7 +237,7 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
         project.done("push")?;
         assert_eq!(status("job").await?, 200);
     }
-    project.done("rollback")?;
+    project.done("rollback --waiting-events deliver")?;
     let copy = project.with_folder("copy");
     copy.done("pull")?;
     assert_eq!(copy.done("push")?, "");

@@ -190,7 +190,7 @@ async fn a_failed_push_ends_the_reservation_of_code_that_waited_for_the_address_
 }
 
 #[tokio::test]
-async fn under_edition_2027_a_push_asks_what_to_do_with_the_events_since_a_rollback() -> Result<()> {
+async fn under_edition_2027_a_release_asks_what_to_do_with_the_events_of_a_returning_trigger() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "asked").await?;
     project.write("f.js", CODE)?;
@@ -205,6 +205,15 @@ async fn under_edition_2027_a_push_asks_what_to_do_with_the_events_since_a_rollb
         assert_has(&project.refused("push --force")?, &["with 1 waiting event", "--waiting-events discard"]);
         project.done("push --dry-run")?;
         project.done(&format!("push --waiting-events {choice}"))?;
+        project.order(10).await?;
+        project.reaches(balance, 0).await?;
+    }
+    project.write("commons.toml", file)?;
+    for (choice, balance) in [("discard", "31"), ("deliver", "42")] {
+        project.done("push")?;
+        project.order(1).await?;
+        assert_has(&project.refused("rollback --force")?, &["--waiting-events discard"]);
+        project.done(&format!("rollback --waiting-events {choice}"))?;
         project.order(10).await?;
         project.reaches(balance, 0).await?;
     }
