@@ -33,7 +33,6 @@ pub(super) struct Effects {
     pub timers: Vec<Value>,
     pub calls: Vec<Value>,
     pub events: Vec<Value>,
-    pub clears_actor: bool,
 }
 
 /// An end user. The node has verified every field.
@@ -122,6 +121,9 @@ impl<A: Class> Context<A> {
 
     /// Works like [`Context::after`], and replaces the timer with this name if there is one.
     pub fn set_timer(&mut self, name: &str, delay: Duration, message: impl Message<A> + Serialize) {
+        if self.rows.is_cleared {
+            self.failure.get_or_insert(Failure::exception("a timer is set after clear(), which would delete it"));
+        }
         let (method, args) = self.encode_message::<A, _>(message);
         self.effects.timers.push(json!({"name": name, "seconds": delay.as_secs_f64(), "method": method, "args": args}));
     }
@@ -157,10 +159,11 @@ impl<A: Class> Context<A> {
         self.effects.events.push(json!({"name": name, "data": data}));
     }
 
-    /// Ends the actor. The commit of this message deletes its state, rows, timers and events, including what the method
-    /// writes after this call. Its messages and calls are still made, but emitting an event fails the message.
+    /// Ends the actor. The commit of this message deletes its state, rows, timers and events. Its messages and
+    /// calls are still made. Emitting an event is an error, and so is writing a row or setting a timer after this call.
+    /// The state is deleted even if the method changes it afterwards.
     pub fn clear(&mut self) {
-        self.effects.clears_actor = true;
+        self.rows.is_cleared = true;
     }
 
     fn encode_message<C: Class, M: Message<C> + Serialize>(&mut self, message: M) -> (&'static str, Value) {

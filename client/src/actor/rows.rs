@@ -27,6 +27,8 @@ pub struct Rows {
     pub(super) earlier: BTreeMap<String, Value>,
     /// The error of a failed read. The message did not cause it, so the message is handled again later.
     pub(super) interruption: Option<Error>,
+    /// Whether the current message has cleared the actor.
+    pub(super) is_cleared: bool,
 }
 
 /// The rows that [`Rows::list`] returns. The default is the first 100.
@@ -73,7 +75,15 @@ impl RowRange {
 
 impl Rows {
     pub(super) fn new(reader: Reader, class: &'static str, key: String) -> Rows {
-        Rows { reader, class, key, written: BTreeMap::new(), earlier: BTreeMap::new(), interruption: None }
+        Rows {
+            reader,
+            class,
+            key,
+            written: BTreeMap::new(),
+            earlier: BTreeMap::new(),
+            interruption: None,
+            is_cleared: false,
+        }
     }
 
     /// Returns the value of a row, or `None` if there is none.
@@ -87,7 +97,11 @@ impl Rows {
 
     /// Writes a row. A value that is null in JSON deletes it.
     pub fn put(&mut self, key: impl Into<String>, value: impl Serialize) -> Result<(), Failure> {
-        self.written.insert(key.into(), serde_json::to_value(value)?);
+        let value = serde_json::to_value(value)?;
+        if self.is_cleared && !value.is_null() {
+            return Err(Failure::exception("a row is written after clear(), which would delete it"));
+        }
+        self.written.insert(key.into(), value);
         Ok(())
     }
 

@@ -69,6 +69,14 @@ impl Handle<Step> for Tally {
             "nan" => self.count = f64::NAN,
             "wide" => cx.emit("wide", u128::MAX),
             "clear" => cx.clear(),
+            "late row" => {
+                cx.clear();
+                cx.rows().put("a", 1)?;
+            }
+            "late timer" => {
+                cx.clear();
+                cx.after(Duration::ZERO, Step { then: String::new() });
+            }
             "delete" => cx.rows().delete("a"),
             "read" => drop(cx.rows().get::<f64>("unreachable").await),
             _ => {}
@@ -224,4 +232,15 @@ async fn clearing_ends_the_turn_and_fails_on_a_cluster_that_would_ignore_it() {
     let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
     let commit = turn::run(&Tally::methods(), turn, reader).await;
     assert_eq!((&commit["outcomes"][0]["clears_actor"], &commit["outcomes"][1]), (&json!(true), &Value::Null));
+}
+
+#[tokio::test]
+async fn a_row_or_a_timer_after_clearing_fails_the_message() {
+    for then in ["late row", "late timer"] {
+        let message = json!({"method": "step", "args": {"then": then}});
+        let turn = serde_json::from_value(json!({"can_clear": true, "messages": [message]})).unwrap();
+        let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
+        let outcome = turn::run(&Tally::methods(), turn, reader).await["outcomes"][0].take();
+        assert_eq!((&outcome["error"]["code"], &outcome["clears_actor"]), (&json!(500), &Value::Null), "{then}");
+    }
 }

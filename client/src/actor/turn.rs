@@ -40,8 +40,8 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
     for envelope in messages {
         cx.envelope = envelope;
         let handled = catch_panic(handle(methods, &state, state_version, &mut cx)).await;
-        let Effects { sends, timers, calls, events, clears_actor } = take(&mut cx.effects);
-        let written = take(&mut cx.rows.written);
+        let Effects { sends, timers, calls, events } = take(&mut cx.effects);
+        let (written, clears_actor) = (take(&mut cx.rows.written), take(&mut cx.rows.is_cleared));
         if clears_actor && !can_clear {
             cx.failure = Some(Failure::exception("an actor can be cleared once every node has been upgraded"));
         }
