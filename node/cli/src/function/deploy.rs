@@ -181,8 +181,13 @@ impl Prepared {
         if request["private"] == false && !request["edition"].is_null() {
             creation["public"] = true.into();
         }
+        let mut expects_url = false;
         match ask(client, "Deploy", creation).await {
-            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask(client, "Update", request).await?,
+            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => {
+                let old = ask(client, "Describe", json!({ "name": name })).await;
+                expects_url = request["private"] != true && old.is_ok_and(|old| old["function"]["private"] != true);
+                ask(client, "Update", request).await?
+            }
             deployed => deployed?,
         };
         let mut reads = tokio::time::interval(STATUS_READ_EVERY);
@@ -190,7 +195,14 @@ impl Prepared {
             reads.tick().await;
             let function = ask(client, "Describe", json!({ "name": name })).await?["function"].take();
             match text(&function, "status").as_str() {
-                "Deployed" => return Ok(function),
+                "Deployed" => {
+                    if expects_url && function["private"] == true {
+                        crate::output::remark(
+                            "warning: it has a trigger, so it has lost its public URL. To keep that, pass --public",
+                        );
+                    }
+                    return Ok(function);
+                }
                 "DeploymentError" => return Err(Failure::Run(printable(&text(&function, "error")))),
                 _ => {}
             }
