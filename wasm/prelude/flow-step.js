@@ -18,11 +18,10 @@ async function checkForLostWork(result, settle) {
   if (unhandled.size) throw new Error(`the step did not await this failure: ${textOf(cause)}`, { cause });
   if (!hasScriptTimers()) return;
   const before = result();
-  let hasCalled = false;
-  fireTimersWithoutCalls(() => (hasCalled = true));
+  const timersHadWork = fireTimersWithoutCalls();
   await settle();
   unhandled.clear();
-  if (hasCalled || hasScriptTimers() || result() !== before) {
+  if (timersHadWork() || result() !== before) {
     throw new Error("the step ended before its timers, whose work would be lost: await them, or clear them");
   }
 }

@@ -186,12 +186,13 @@ export function cancelLostTimers(what, advice) {
 
 /**
  * Runs the script's timers at once, to see what they would do. This instance can never call or log again.
- * @param {() => void} onCall Is told of each call that the script attempts.
+ * @returns {() => boolean} Tells, once their promise callbacks have run, whether they attempted a call or left a timer set.
  */
-export function fireTimersWithoutCalls(onCall) {
+export function fireTimersWithoutCalls() {
+  let hasCalled = false;
   const real = host;
   host = (operation, ...args) => (operation === "log" ? undefined : real(operation, ...args));
-  onBlockedCall = onCall;
+  onBlockedCall = () => void (hasCalled = true);
   for (const [id, one] of [...timers].sort(([, a], [, b]) => a.due - b.due)) {
     try {
       if (one.isOfScript && timers.has(id)) one.run();
@@ -199,6 +200,7 @@ export function fireTimersWithoutCalls(onCall) {
       // An error has no effect outside the instance.
     }
   }
+  return () => hasCalled || hasScriptTimers();
 }
 
 /**

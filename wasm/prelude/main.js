@@ -2,7 +2,7 @@
 //
 // The host calls `load` for the top level, after which it may take a snapshot, and then `start`. It then runs all promise
 // callbacks and calls `step`, until `step` has responded. An invocation ends when its response is complete, the promises
-// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers that are still set fail it, or
+// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers with work to do fail it, or
 // are only logged if the edition allows that. A visitor who leaves only aborts the request's signal and cancels the
 // response's stream.
 
@@ -19,8 +19,8 @@ import { ENDPOINTS_ENTRYPOINT, answerEndpoint, checkEndpoints } from "./endpoint
 import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
-import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
-import { EDITION_VARIABLE, cancelLostTimers, endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
+import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasScriptTimers, hasTimers, host } from "./host.js";
+import { EDITION_VARIABLE, endIdleWait, fireTimersWithoutCalls, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
@@ -73,6 +73,8 @@ let response;
 let delivery;
 /** A response that ends the invocation at once, as an exception does. @type {Response | undefined} */
 let rejection;
+/** Ends the invocation once the promise callbacks have run. @type {(() => void) | undefined} */
+let lastStep;
 let isHandling = true;
 /** Whether the host must be asked, before the first wait, to report that the visitor has left. */
 let needsWatch = false;
@@ -263,6 +265,7 @@ export function rejected(promise, ...reason) {
 /** @returns {void} */
 export function step() {
   if (rejection) return new Delivery().begin(rejection, null, fail, abortUnlessDone).respond();
+  if (lastStep) return lastStep();
   if (resumeReplay() || endIdleWait()) return;
   if (response && !delivery) {
     delivery = blankDelivery.begin(response, visitor, fail, abortUnlessDone);
@@ -290,24 +293,33 @@ function reportRejection(reason, promise) {
   if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
 }
 
-/** @returns {Error | undefined} The error for work that has failed unnoticed, or that would never be done. */
-function findLostWork() {
+/**
+ * Responds, unless work has failed unnoticed or would never be done. A timer without an effect, such as that of a timeout
+ * which was not cleared, must not fail the call, because its caller would then repeat or undo work that has succeeded.
+ * @param {Delivery} finished
+ */
+function finishWithoutLosses(finished) {
+  const hasSucceeded = (response?.status ?? 200) < 400;
+  const refuse = (/** @type {string} */ why) => {
+    reject(new Error(why), hasSucceeded);
+    if (rejection) step();
+  };
   for (const [promise, reason] of unhandled) {
-    if (!rejectionIsHandled(promise, reason)) return new Error(`a promise was rejected, so await or catch it: ${describe(reason)}`);
+    if (!rejectionIsHandled(promise, reason)) return refuse(`a promise was rejected, so await or catch it: ${describe(reason)}`);
   }
-  return cancelLostTimers("the call", "await them, or clear them");
+  if (!hasScriptTimers()) return finished.respond();
+  const timersHadWork = fireTimersWithoutCalls();
+  lastStep = () => {
+    if (timersHadWork() || hasReads()) refuse("the call ended before its timers, whose work would be lost: await them, or clear them");
+    else finished.respond();
+  };
 }
 
 /** @param {Delivery} finished */
 function finish(finished) {
   // A visitor who leaves interrupts correct code too.
-  if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft && rules().refusesLosses) {
-    const lost = findLostWork();
-    if (lost) {
-      reject(lost, (response?.status ?? 200) < 400);
-      return step();
-    }
-  } else if (unhandled.size) unhandled.forEach(reportRejection);
+  if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft && rules().refusesLosses) return finishWithoutLosses(finished);
+  if (unhandled.size) unhandled.forEach(reportRejection);
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();
 }

@@ -57,7 +57,7 @@ fn effects_on_code(kind: EntryKind) -> Vec<String> {
         ],
         EntryKind::Workflow => &["in new runs, a step fails if it returns a value that JSON changes, such as a Date"],
         _ => &[
-            "a call fails if it leaves a timer pending or a rejected promise unhandled",
+            "a call fails if it leaves a timer pending that has work to do, or a rejected promise unhandled",
             "a visitor who sends a cookie or a token is refused for an Idempotency-Key without a UUID",
         ],
     };

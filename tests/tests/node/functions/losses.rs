@@ -24,7 +24,10 @@ const METHODS: &[(&str, Option<&str>)] = &[
 
 /// The same for the bodies of functions.
 const HANDLERS: &[(&str, Option<&str>)] = &[
-    ("setTimeout(() => {}, 60_000)", Some("await them, or clear them")),
+    ("setTimeout(() => commons.cache.get({ key: 'k' }), 60_000)", Some("await them, or clear them")),
+    ("new Promise((go) => setTimeout(go, 60_000)).then(() => fetch('http://127.0.0.1:1'))", Some("or clear them")),
+    ("await Promise.race([1, new Promise((_, fail) => setTimeout(fail, 60_000))])", None),
+    ("const controller = new AbortController(); setTimeout(() => controller.abort(), 60_000)", None),
     ("setInterval(() => {}, 60_000)", Some("await them, or clear them")),
     ("commons.wallet.debit({ amount: 1000, reference: 'r' })", Some("await or catch it")),
     ("context.waitUntil(new Promise((_, fail) => setTimeout(fail, 2)))", None),

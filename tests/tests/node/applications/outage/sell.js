@@ -6,7 +6,7 @@ export async function sell({ body: { item, price } }) {
   await commons.wallet.debit({ amount: price, reference: item });
   const { ok } = await fetch("https://depot.example/", { method: "POST", body: item });
   if (!ok) throw new Error("the depot is down");
-  if (item === "clock") setTimeout(() => {}, 1000);
+  if (item === "clock") setTimeout(() => commons.cache.get({ key: item }), 1000);
   return {};
 }
 
