@@ -90,7 +90,7 @@ pub enum Verb {
         #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
         id: Option<String>,
         /// Only the runs that are on this version
-        #[arg(long, value_name = "VERSION")]
+        #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..))]
         from: Option<u32>,
         /// Move runs even if a step may then take effect twice
         #[arg(long)]
@@ -180,9 +180,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             crate::edition::check_cluster(&client, request.get("edition")).await?;
             let reply = client.call_json("workflow", "Deploy", &request).await?;
             drop(spinner);
-            for warning in items(&reply["warnings"]).filter_map(Value::as_str) {
-                output::remark(&output::one_line(&format!("warning: {warning}")));
-            }
+            output::warnings(&reply);
             output::show(format, &reply, |all| items(&all["workflows"]).map(summary).collect::<Vec<_>>().join("\n"))
         }
         Verb::Start { run, json } => {
@@ -224,8 +222,11 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         }
         Verb::Retry { run, force, upgrade, afresh, allow, skip } => {
             let options = json!({ "force": force, "upgrade": upgrade, "afresh": afresh, "allow": allow, "skip": skip });
-            let reply = ask("Retry", run.with(options)).await?;
-            output::show(format, &reply, |reply| run.state(reply))
+            let client = connect().await?;
+            let reply = client.call_json("workflow", "Retry", &run.with(options)).await?;
+            output::show(format, &reply, |reply| run.state(reply))?;
+            run.warn_of_old_version(&client).await;
+            Ok(())
         }
         Verb::RetryAll { name, failed_with, upgrade } => {
             let request = json!({ "name": name, "version": failed_with, "upgrade": upgrade });
@@ -293,10 +294,14 @@ async fn upgrade(client: &client::Client, request: Value, format: Format) -> Res
 }
 
 async fn retry_all(client: &client::Client, request: Value, format: Format) -> Result<(), Failure> {
+    let name = text(&request, "name");
     let spinner = Spinner::start("retrying");
     let runs = all_pages(client, "RetryAll", request).await?;
     drop(spinner);
     output::show(format, &json!({ "runs": runs }), |all| brief_rows(&all["runs"], &["id", "status", "error"]))?;
+    if let Some(oldest) = runs.iter().rfind(|run| run["error"] == "") {
+        Run { name, id: oldest["id"].as_str().unwrap_or_default().into() }.warn_of_old_version(client).await;
+    }
     match runs.iter().filter(|run| run["status"] == "failed").count() {
         0 => Ok(()),
         failed => Err(Failure::Run(format!("{failed} of {} runs were skipped or failed again", runs.len()))),
@@ -326,6 +331,19 @@ impl Run {
     fn with(&self, mut fields: Value) -> Value {
         (fields["name"], fields["id"]) = (self.name.as_str().into(), self.id.as_str().into());
         fields
+    }
+
+    /// Warns if a retry has not used the newest code. It says nothing if the token may not read the versions.
+    async fn warn_of_old_version(&self, client: &client::Client) {
+        let Ok(run) = client.call_json("workflow", "Status", &self.with(json!({}))).await else { return };
+        let Ok(found) = client.call_json("workflow", "Describe", &json!({ "name": self.name })).await else { return };
+        let [own, in_use] = [&run, &found["workflow"]].map(|one| one["version"].as_u64().unwrap_or_default());
+        if (1..in_use).contains(&own) && (run["status"] == "running" || run["status"] == "failed") {
+            output::remark(&output::one_line(&format!(
+                "warning: {} was retried on version {own}. To use version {in_use}, move it with `commons workflow upgrade`",
+                self.id
+            )));
+        }
     }
 
     fn state(&self, reply: &Value) -> String {

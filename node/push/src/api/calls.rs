@@ -129,6 +129,10 @@ impl Reader {
         Reader { route: Route { installation: Some(name.into()), ..self.route.clone() }, ..self.clone() }
     }
 
+    pub fn installation(&self) -> Option<&str> {
+        self.route.installation.as_deref()
+    }
+
     /// Returns the name under which commands reach one of this account's services.
     pub fn service(&self, name: &str) -> String {
         self.route.service(name)

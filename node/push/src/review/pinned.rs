@@ -14,6 +14,7 @@ use crate::report::Report;
 use std::collections::BTreeMap;
 
 const RUNS_SHOWN: usize = 20;
+const VERSIONS_SHOWN: usize = 3;
 
 /// Returns whether the edition that a workflow will have keeps its runs from the new code.
 pub fn keeps_runs(workflow: &Entry) -> bool {
@@ -32,10 +33,7 @@ pub fn warn_of_runs(api: &Reader, report: &Report, steps: &[Step]) {
         }
         // An older node cannot list pins.
         let Ok(pinned) = staying(api, entry) else { continue };
-        let left = |one: &PinnedVersion| {
-            format!("runs stay on version {} ({}). {} moves them", one.version, listed(one), upgrade_command(entry))
-        };
-        let mut warnings: Vec<String> = pinned.iter().map(left).collect();
+        let mut warnings = Vec::from_iter(left_behind(&pinned, &upgrade_command(&entry.name[0], api.installation())));
         let is_running = entry.live.as_ref().is_some_and(|live| live.in_use.is_some());
         if is_running && pinned.is_empty() && !keeps_runs(entry) {
             let risk = "without edition 2027 or the option pinned, its unfinished runs continue with the new code, \
@@ -46,8 +44,20 @@ pub fn warn_of_runs(api: &Reader, report: &Report, steps: &[Step]) {
     }
 }
 
-fn upgrade_command(workflow: &Entry) -> String {
-    format!("`commons workflow upgrade {}`", workflow.name[0])
+/// Returns one warning for all versions, because each push can add a version for as long as runs wait.
+fn left_behind(pinned: &[PinnedVersion], command: &str) -> Option<String> {
+    let shown = pinned.iter().take(VERSIONS_SHOWN).map(|one| format!("version {} ({})", one.version, listed(one)));
+    let versions = Vec::from_iter(shown).join(", ");
+    let others = match pinned.len().saturating_sub(VERSIONS_SHOWN) {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    (!pinned.is_empty()).then(|| format!("runs stay on {versions}{others}. {command} moves them"))
+}
+
+fn upgrade_command(workflow: &str, installation: Option<&str>) -> String {
+    let option = installation.map(|name| format!(" --installation {name}")).unwrap_or_default();
+    format!("`commons workflow upgrade {workflow}{option}`")
 }
 
 fn listed(pinned: &PinnedVersion) -> String {
@@ -124,9 +134,26 @@ fn of_workflow(api: &Reader, step: &Step, changes: &[String]) -> Result<Vec<Stri
                 "has runs that are pinned to version {version} ({runs}), and this push {}. Let them finish, \
                  cancel them, or move them with {}, which also works after the push",
                 reasons.join(" and "),
-                upgrade_command(entry)
+                upgrade_command(&entry.name[0], api.installation())
             ));
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_warning_names_the_newest_versions_and_the_installation() {
+        let pin = |version| PinnedVersion { version, scopes: vec![], runs: vec![format!("r{version}")], more: false };
+        let command = upgrade_command("deliver", Some("my-mail"));
+        assert_eq!(left_behind(&[], &command), None);
+        assert_eq!(
+            left_behind(&[5, 4, 3, 2, 1].map(pin), &command).unwrap(),
+            "runs stay on version 5 (r5), version 4 (r4), version 3 (r3) and 2 more. \
+             `commons workflow upgrade deliver --installation my-mail` moves them"
+        );
+    }
 }
