@@ -129,8 +129,10 @@ class Actor {
     scopeOf(this).effects.events.push(toJson({ name: text(name, "an event's name"), data }, "an event"));
   }
 
-  /** Deletes the actor's state, rows, timers and events when this message is committed. */
-  clear() {
+  /** Deletes the actor's state, rows, timers and events when this message is committed. @param {never[]} args */
+  clear(...args) {
+    // Neither `this.clear(key)` nor a dispatcher's `this[name](args)` means that everything should go.
+    if (args.length) throw new TypeError("this.clear() deletes all of the actor's data, and takes no arguments");
     const scope = scopeOf(this);
     if (!scope.turn.can_clear) throw new Error("this.clear() can be used once every node has been upgraded");
     scope.cleared = toJson(Reflect.get(this, "state"), "the state");

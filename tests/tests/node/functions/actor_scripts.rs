@@ -94,6 +94,7 @@ async fn an_actor_ends_itself_and_a_class_keeps_its_own_method_clear() -> Result
       change() { this.clear(); this.state.items = [] }
       write() { this.clear(); this.rows.put('r', 1) }
       wait() { this.clear(); this.after(1, 'end') }
+      remove(item) { this.clear(item) }
     }
     export class Own extends Cart { clear() { this.state.items = [] } }";
     let node = node().await?;
@@ -113,6 +114,7 @@ async fn an_actor_ends_itself_and_a_class_keeps_its_own_method_clear() -> Result
     for method in ["change", "write", "wait"] {
         assert_error(&call("Cart", method).await?, "actor_failed", "after this.clear()");
     }
+    assert_error(&call("Cart", "remove").await?, "actor_failed", "takes no arguments");
     call("Cart", "renew").await?;
     let is_renewed = async || Ok((call("Cart", "read").await?["result"] == json!([["jam"], ["jam"]])).then_some(()));
     wait::until("the new cart", TIMEOUT, is_renewed).await?;
