@@ -89,6 +89,6 @@ pub(super) const GRANTABLE: &[(&str, &str)] = &[
     ("wallet", "Authorize Balance Capture Create Credit Debit Delete Holds List Read Statement Transactions Transfer Void"),
     ("weather", "Forecast Now"),
     ("wordle", "Challenge Delete Guess Leaderboard Next State Stats"),
-    ("workflow", "Backlog Cancel Delete Describe List Logs Retry RetryAll Signal Start Status Workflows"),
+    ("workflow", "Backlog Cancel Delete Describe List Logs Retry RetryAll Signal Start Status Upgrade Workflows"),
     ("youtube", "Embed Search"),
 ];
