@@ -5,8 +5,10 @@
 //! journal keeps two attempts from repeating a write.
 
 use crate::attempts::{GuestService, RECORD_RETRY_TIME, RUNNING, requests};
+use crate::engine::slots::{Place, Pool};
 use crate::http::HttpResponse;
 use crate::journal::rows::{Loaded, Store};
+use crate::reasons::TOO_BUSY;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, join, select};
@@ -21,6 +23,11 @@ use wire::{Outcome, Source};
 /// An attempt that ends sooner saves the commit of the mark.
 const MARKED_AFTER: Duration = Duration::from_millis(100);
 const ASKED_EVERY: Duration = Duration::from_millis(500);
+/// Every waiting retry hears every answer, so the questions within this time share one.
+const ANSWERED_EVERY: Duration = Duration::from_millis(100);
+/// How many retries may wait on one node, for one account and in total.
+const WAITING_MAX: usize = 256;
+const NODE_WAITING_MAX: usize = 4 * WAITING_MAX;
 /// After this many questions in a row without an answer, the attempt counts as lost.
 const UNANSWERED_MAX: u32 = 6;
 /// A failure this close to the caller's deadline may be due to that deadline.
@@ -34,6 +41,21 @@ static ANSWERS: Bus<Answer> = Bus::new("attempt-answers");
 enum Answer {
     Running,
     Ended { fingerprint: Bytes, result: Result<HttpResponse> },
+}
+
+/// Limits a node's waiting retries, which hold no guest's slot and stay when their callers leave.
+struct WaitingRetries(Pool);
+
+impl Default for WaitingRetries {
+    fn default() -> WaitingRetries {
+        WaitingRetries(Pool::new(WAITING_MAX, NODE_WAITING_MAX))
+    }
+}
+
+fn take_place(cx: &Cx) -> Result<Place> {
+    let waiting = cx.node_context().resources().get_or_default::<WaitingRetries>();
+    let why = "an earlier attempt may still be running, and too many retries are waiting";
+    waiting.0.try_take(&cx.account()).ok_or_else(|| TOO_BUSY.refuse(why).retry_after_ms(1000))
 }
 
 requests! { since(Format::V7);
@@ -55,6 +77,7 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
 pub async fn wait(store: &Store, own_fingerprint: &Bytes) -> Result<ControlFlow<HttpResponse, Loaded>> {
     let Store { cx, invocation, .. } = store;
     let may_have_run = |error: Error| error.with_outcome(Outcome::Unknown);
+    let _place = take_place(cx).map_err(may_have_run)?;
     let mut answers = cx.listen(&ANSWERS, invocation).await.map_err(may_have_run)?;
     let mut unanswered = 0;
     loop {
@@ -115,12 +138,14 @@ pub async fn share<S: GuestService>(
 /// Answers questions until the attempt has ended, and returns whether there were any.
 async fn answer_until(cx: &Cx, invocation: &str, mut ended: oneshot::Receiver<()>) -> bool {
     let Ok(mut questions) = cx.listen(&QUESTIONS, invocation).await else { return false };
-    let mut was_asked = false;
+    let mut next_answer = None;
     while let Either::Right((Ok(()), _)) = select(&mut ended, pin!(questions.next())).await {
-        was_asked = true;
-        let _ = cx.publish(&ANSWERS, invocation, &Answer::Running).await;
+        if next_answer.is_none_or(|due| due <= cx.node_context().now()) {
+            let _ = cx.publish(&ANSWERS, invocation, &Answer::Running).await;
+            next_answer = Some(cx.node_context().now().plus(ANSWERED_EVERY));
+        }
     }
-    was_asked
+    next_answer.is_some()
 }
 
 /// Returns false for a failure that a retry with its own node and deadline may not have.

@@ -22,6 +22,7 @@ mod retries;
 mod slow_steps;
 mod streams;
 mod transactions;
+mod waiting_retries;
 mod workflow_history;
 mod workflows;
 
