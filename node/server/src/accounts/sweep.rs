@@ -1,15 +1,17 @@
-//! A background job that erases a deleted account a second time. Calls that were in flight may have written after the
+//! A background job that erases a deleted account again. Calls that were in flight may have written after the
 //! first erasure, and the first erasure may have been interrupted.
 
 use super::api::Done;
 use super::private::{ErasedRequest, QuietRequest, SweepRequest};
-use crate::deadline::DEADLINE_MAX;
+use crate::deadline::{DEADLINE_MAX, FUNCTION_DEADLINE_MAX};
 use actors::system::account_data::EraseRequest;
-use sdk::{Job, Read, Result, Retry, Service, Tx};
+use sdk::{Format, Job, Read, Result, Retry, Service, Tx};
 use std::time::Duration;
 
 /// The name of both the timer and the job.
 const NAME: &str = "sweep";
+/// The timer that starts the job once more, because a function can outlast all other calls.
+const AFTER_FUNCTIONS: &str = "sweep after functions";
 /// The job waits for the longest call deadline plus this margin, because nodes admit calls for another second after the
 /// deletion, and those calls still have to commit.
 const MARGIN: Duration = Duration::from_secs(15);
@@ -20,9 +22,14 @@ pub fn declare(service: Service) -> Service {
     service.command(quiet).job(sweep)
 }
 
-/// Sets the timer that starts the job. The command that deletes an account calls this.
+/// Sets the timers that start the job. The command that deletes an account calls this.
 pub fn schedule(tx: &mut Tx) -> Result<()> {
     let (account, due) = (tx.key().to_string(), tx.now().plus(DEADLINE_MAX + MARGIN));
+    // Gate: the erasure after an account's last function.
+    if tx.is_active(Format::V7) {
+        let later = tx.now().plus(FUNCTION_DEADLINE_MAX + MARGIN);
+        tx.set_timer(AFTER_FUNCTIONS, later, QuietRequest { account: account.clone() })?;
+    }
     tx.set_timer(NAME, due, QuietRequest { account })
 }
 
@@ -75,11 +82,12 @@ mod tests {
         let sandbox = sdk::Sandbox::new(crate::accounts::service().local(busy_at_first));
         sandbox.call(CreateRequest { account: "acme".into(), ..Default::default() }).unwrap();
         sandbox.call(DeleteRequest { account: "acme".into(), by: None }).unwrap();
-        let seen = [DEADLINE_MAX, MARGIN, 2 * RESTS[0], 2 * RESTS[0]].map(|time| {
+        let remainder = FUNCTION_DEADLINE_MAX - DEADLINE_MAX - MARGIN - 4 * RESTS[0];
+        let seen = [DEADLINE_MAX, MARGIN, 2 * RESTS[0], 2 * RESTS[0], remainder, MARGIN].map(|time| {
             sandbox.advance(time);
             let told = sandbox.call(SnapshotRequest { account: "acme".into(), revision: 0 }).unwrap();
             (ASKED.load(Ordering::Relaxed), told.account.erased)
         });
-        assert_eq!(seen, [(0, false), (1, false), (2, true), (2, true)]);
+        assert_eq!(seen, [(0, false), (1, false), (2, true), (2, true), (2, true), (3, true)]);
     }
 }

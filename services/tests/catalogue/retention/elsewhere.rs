@@ -90,6 +90,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "node/server",
         "erasing_a_deleted_account_waits_for_its_last_call_and_retries_until_it_succeeds",
     ),
+    (
+        "account",
+        "Rows that a function's long call still writes after its account was deleted",
+        "975 seconds",
+        "node/server",
+        "erasing_a_deleted_account_waits_for_its_last_call_and_retries_until_it_succeeds",
+    ),
     ("cache", "A value", "`ttl`", "services/cache", "a_key_expires_on_time_even_before_its_row_is_deleted"),
     ("dns", "A cached record whose TTL is below an hour", "`TTL`", "services/dns", "answers_are_cached_for_their_ttl"),
     ("dns", "Any other cached record", "1 hour", "services/dns", "an_answer_is_cached_for_at_most_an_hour"),
