@@ -248,7 +248,7 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
         script.done(&format!("function deploy --name {name} --topic orders --edition 2027{flag}"))?;
         assert_eq!(status(name).await?, expected);
     }
-    project.done("function deploy job.js --name adopted --topic orders")?;
-    assert_has(&project.run("function deploy job.js --name adopted --edition 2027")?.err, &["lost its public URL"]);
+    script.done("function deploy --name adopted --topic orders")?;
+    assert_has(&script.run("function deploy --name adopted --edition 2027")?.err, &["lost its public URL"]);
     node.check_no_panic()
 }
