@@ -27,9 +27,14 @@ const RESULT_BYTES_MAX: usize = 56 << 10;
 const RETRIES_MS: [u64; 14] =
     [100, 200, 500, 1000, 1000, 2000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 900_000];
 
+fn keeps_failed_calls(tx: &Tx) -> bool {
+    // Gate: dead letters for the calls of actors.
+    tx.is_active(Format::V7)
+}
+
 /// Appends a call. The caller must save the record.
 pub fn push(tx: &mut Tx, record: &mut Record, mut call: PendingCall) -> Result<()> {
-    if tx.is_active(Format::V7) && !call.may_have_run {
+    if keeps_failed_calls(tx) && !call.may_have_run {
         call.repeatable_until = Some(tx.now().plus(REPEATABLE_FOR));
     }
     tx.put_at(&CALLS, &record.calls.push(), &call)?;
@@ -94,8 +99,7 @@ fn keep_failed(
 ) -> Result<()> {
     // Code of edition 2026 may leave out `reply` in order to ignore refusals, which must not pile up.
     let is_ignored = is_refused && error.code < 500 && !failed.is_replayed && !Rules::of(failed.edition).refuses_losses;
-    // Gate: dead letters for the calls of actors.
-    if is_ignored || !tx.is_active(Format::V7) {
+    if is_ignored || !keeps_failed_calls(tx) {
         return Ok(());
     }
     let ServiceCall { service, endpoint, request, .. } = &failed.call;
