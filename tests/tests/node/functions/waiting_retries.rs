@@ -26,7 +26,7 @@ async fn a_retry_beyond_the_limit_is_refused_and_the_others_get_the_result() -> 
     calls.spawn(call());
     server.until_open(1).await?;
     // No endpoint shows when the attempt has been marked as running.
-    wait::pass(Duration::from_secs(2)).await;
+    wait::pass(Duration::from_secs(8)).await;
     for _ in 0..=WAITING_MAX {
         calls.spawn(call());
     }
