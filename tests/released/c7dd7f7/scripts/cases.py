@@ -276,12 +276,12 @@ def test_reports(t):
     fields = ["field coupon", "field ends", "this.count", "this.#visits", "field at", "field bytes", "#cents"]
     failed = "the run broken of order failed: TypeError"
     for name, options, warnings in [
-        ("unnoticed", [], [failed, "the topic orders", "the message redem to ExactCart other"]),
-        ("forgotten", [], ["no mail", "no upgrade method"]),
-        ("expected", ["--strict"], []),
-        ("handled", ["--strict"], []),
-        ("values", ["--strict"], [*fields, "field cut"]),
+        ("unnoticed", ["--seeds=2"], [failed, "the topic orders", "the message redem to ExactCart other"]),
+        ("forgotten", ["--seeds=1"], ["no mail", "no upgrade method"]),
+        ("expected", ["--seeds=1", "--strict"], []),
+        ("handled", ["--seeds=1", "--strict"], []),
+        ("values", ["--seeds=1", "--strict"], [*fields, "field cut"]),
     ]:
-        result = next(results(t, t.folder / "strict", "--name", name, "--seeds", "1", *options))
+        result = next(results(t, t.folder / "strict", "--name", name, *options))
         t.equal(name, result.get("failure"), None)
         t.contains(f"warnings of {name}", json.dumps(result["warnings"]), *warnings)
