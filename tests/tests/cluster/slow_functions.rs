@@ -106,7 +106,7 @@ async fn check_callers(time: Duration, timeout: Option<Duration>) -> Result<()> 
         [javascript, python, cli].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program)));
     let nested = start(http.clone(), json!({"name": "ask", "request": {"inner": request(&server, "nested")}}), "http");
 
-    let client = cluster.client(0).await?;
+    let client = client::Client::builder().node(cluster.nodes[0].listen().to_string()).token(&token).connect().await?;
     let ask =
         async |client: client::Client, key: &str| client.call_json("function", "Call", &request(&server, key)).await;
     let (patient, hasty, default) = tokio::join!(
