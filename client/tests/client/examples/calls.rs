@@ -1565,7 +1565,7 @@ example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers"
         .ack_wait(600)).await?;
 });
 
-example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false,"replaces":""}"#, |client| {
+example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false,"replaces":"","discard":false}"#, |client| {
     let reply = client.call(event::ReserveTriggerRequest::default()
         .topic("user".into())
         .group("function:welcome".into())).await?;
@@ -1646,7 +1646,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":""}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":"","public":false}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -3795,7 +3795,7 @@ example!(workflow_cancel_2, "workflow", "Cancel", r#"{"name":"review","id":"post
         .undo(true)).await?;
 });
 
-example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false,"upgrade":false}"#, |client| {
+example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false,"upgrade":false,"afresh":false,"allow":[],"skip":[]}"#, |client| {
     let reply = client.call(workflow::RetryRequest::default()
         .name("review".into())
         .id("post-1".into())).await?;
@@ -3841,6 +3841,12 @@ example!(workflow_retryall_1, "workflow", "RetryAll", r#"{"name":"review","versi
 example!(workflow_backlog_1, "workflow", "Backlog", r#"{"name":"review"}"#, |client| {
     let reply = client.call(workflow::BacklogRequest::default()
         .name("review".into())).await?;
+});
+
+example!(workflow_upgrade_1, "workflow", "Upgrade", r#"{"name":"review","id":"post-1","version":0,"force":false,"dry_run":false,"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(workflow::UpgradeRequest::default()
+        .name("review".into())
+        .id("post-1".into())).await?;
 });
 
 example!(youtube_search_1, "youtube", "Search", r#"{"query":"donuts"}"#, |client| {
