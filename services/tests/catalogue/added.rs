@@ -39,6 +39,7 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("function.deploy", "request", "max_backoff_ms", "int32"),
     ("function.deploy", "request", "edition", "int32"),
     ("function.deploy", "request", "release", "string"),
+    ("function.deploy", "request", "public", "bool"),
     ("function.update", "request", "group", "string"),
     ("function.update", "request", "max_attempts", "int32"),
     ("function.update", "request", "backoff_ms", "int32"),

@@ -1,4 +1,5 @@
 // Reads the largest replies of the catalogue, and returns how much has arrived.
+/* global commons, workflow */
 
 const sum = (items, size) => items.reduce((total, item) => total + size(item), 0);
 const embed = async () => (await commons.ai.embed({ texts: Array(100).fill("text") })).vectors;
