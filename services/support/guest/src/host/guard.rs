@@ -120,7 +120,7 @@ impl GuestHost<'_, '_> {
         for (record, known) in records {
             self.note_replayed(record, known);
         }
-        reply
+        reply.inspect(|reply| self.note_replayed_query(call, reply))
     }
 
     async fn expanded_records(
@@ -186,7 +186,7 @@ impl GuestHost<'_, '_> {
         frees: bool,
     ) -> Result<StreamReply> {
         let is_guarded = self.effects.lock().pass.is_guarded();
-        let is_stale = write.records.iter().any(|record| self.counts().replayed_records.contains(record));
+        let is_stale = write.records.iter().any(|record| self.is_stale(write, record));
         // Parallel writes to one record must each know the version that the one before has produced.
         let turns = self.counts().guarded_writes.clone();
         let _turn = if is_stale && is_guarded { Some(turns.lock().await) } else { None };
@@ -228,6 +228,12 @@ impl GuestHost<'_, '_> {
         reply
     }
 
+    /// Returns whether a write may rest on what an earlier attempt has read of a record.
+    fn is_stale(&self, write: &RecordWrite, record: &Target) -> bool {
+        let is_replayed = self.counts().replayed_records.contains(record);
+        is_replayed || write.overwrites(record) && !self.queries_of(record).is_empty()
+    }
+
     /// Ends the attempt as the loss of its node would.
     pub(super) async fn interrupt<T: 'static>(&self, error: Error) -> T {
         self.effects.stop(Stop::Blocked(error.by_cluster().with_outcome(Outcome::Unknown))).await
@@ -238,7 +244,7 @@ impl GuestHost<'_, '_> {
         let mut versions = vec![];
         for (at, (part, record)) in parts(&write.request).iter().zip(&write.records).enumerate() {
             let is_replayed = self.counts().replayed_records.contains(record);
-            if !is_replayed || write.records[..at].contains(record) {
+            if !self.is_stale(write, record) || write.records[..at].contains(record) {
                 versions.push(Found::default());
                 continue;
             }
@@ -251,7 +257,11 @@ impl GuestHost<'_, '_> {
                 Err(error) if matches!(error.code, 400 | 403) => known.clone(),
                 Err(error) => return Err(error),
             };
-            versions.push(Found { version: current.version, is_edited: !known.is_current(&current, part) });
+            let is_edited = match is_replayed {
+                true => !known.is_current(&current, part),
+                false => Box::pin(self.has_other_rows(record)).await?,
+            };
+            versions.push(Found { version: current.version, is_edited });
         }
         Ok(versions)
     }

@@ -3,6 +3,7 @@
 mod calls;
 mod guard;
 mod old_forms;
+mod old_rows;
 
 use crate::built_in::{CACHE, DB, SECRET};
 use crate::effects::{Effects, Stop};
@@ -78,7 +79,9 @@ pub struct Counts {
     schemas: BTreeMap<String, serde_json::Value>,
     /// The records that the code has last got from an earlier attempt.
     replayed_records: BTreeSet<Target>,
-    /// Is held while a write to such a record is in flight.
+    /// The SQL queries whose results it has got from there.
+    replayed_queries: Vec<Arc<old_rows::ReplayedQuery>>,
+    /// Is held while a write to a replayed record is in flight.
     guarded_writes: Arc<tokio::sync::Mutex<()>>,
     /// The error of a call that can succeed once a migration has ended.
     pub held: Option<Error>,

@@ -41,6 +41,12 @@ const tasks = {
     await post();
     await commons.db.update({ ...order, record: sent.record });
   },
+  async sql() {
+    await commons.db.sql({ database: "shop", sql: "select id, status from orders" });
+    await note("sending");
+    await post();
+    await commons.db.update({ ...order, record: sent.record });
+  },
   async declined() {
     await commons.wallet.debit(price);
     await post("deliver");

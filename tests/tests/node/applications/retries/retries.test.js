@@ -46,6 +46,8 @@ export const aNewFieldIsNoConflict = meetsEdit("transact", { added: 1 }, ["ok", 
 export const parallelWritesAreNoConflict = meetsEdit("parallel", { added: 1 }, ["ok", "sent"]);
 export const anExpandedRecordKeepsAnEdit = meetsEdit("expand", CANCELLED, ["unsafe_retry", "cancelled"]);
 export const anExpandedRecordMayGainAField = meetsEdit("expand", { added: 1 }, ["ok", "sent"]);
+export const aRowOfSqlKeepsAnEdit = meetsEdit("sql", CANCELLED, ["unsafe_retry", "cancelled"]);
+export const aRowOfSqlMayGainAField = meetsEdit("sql", { added: 1 }, ["ok", "sent"]);
 
 export async function aDenialRepeatsNoRequestBeforeARefund(t) {
   const accepted = await prepare(t, 2, () => new Response(null, { status: 401 }));
