@@ -3,6 +3,7 @@
 
 use super::log::{self, BYTES_MAX, DELAYED_TIMER, REPLY_BYTES, event_bytes};
 use super::publish;
+use super::triggers::leftovers;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
@@ -21,7 +22,7 @@ pub struct Delays {
     pub events: u64,
     bytes: u64,
     /// The number of the next delayed event.
-    serial: u64,
+    pub serial: u64,
     /// The first key of [`DELAYED`]. Scans start there, so that they do not step over deleted rows.
     first: (i64, u64),
 }
@@ -73,7 +74,11 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
 pub fn publish_due(tx: &mut Tx, req: PublishDueRequest) -> Result<LeaveResponse> {
     let Some(mut delays) = tx.get(&DELAYS)? else { return Ok(LeaveResponse {}) };
     let not_due = (tx.now().0 + 1, 0);
-    let found = tx.scan(&DELAYED).from(&delays.first).before(&not_due).within(REPLY_BYTES / 2).take(APPENDED_MAX)?;
+    let removed_triggers = leftovers::groups(tx)?;
+    let copies = 1 + removed_triggers.len();
+    let scan = tx.scan(&DELAYED).from(&delays.first).before(&not_due);
+    let found = scan.within(REPLY_BYTES / 2 / copies).take(APPENDED_MAX.div_ceil(copies))?;
+    let serials: Vec<u64> = found.iter().map(|((_, serial), _)| *serial).collect();
     let mut due = vec![];
     for (key, (id, news)) in found {
         tx.delete_at(&DELAYED, &key)?;
@@ -86,9 +91,12 @@ pub fn publish_due(tx: &mut Tx, req: PublishDueRequest) -> Result<LeaveResponse>
     match tx.scan(&DELAYED).from(&delays.first).first()? {
         Some((first, _)) => {
             tx.put(&DELAYS, &Delays { first, ..delays })?;
-            tx.set_timer(DELAYED_TIMER, Time(first.0), req)?;
+            tx.set_timer(DELAYED_TIMER, Time(first.0), req.clone())?;
         }
         None => tx.delete(&DELAYS)?,
+    }
+    for group in removed_triggers {
+        leftovers::save(tx, &req.topic, &group, &serials)?;
     }
     Ok(LeaveResponse {})
 }

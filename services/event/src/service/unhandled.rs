@@ -108,6 +108,14 @@ impl GroupTx<'_, '_> {
         self.save_unread(end, Cause::Abandoned, BYTES_MAX.get(), &mut budget)
     }
 
+    /// Saves a delayed event that has become due after the removal of its trigger. The group's position stays.
+    pub fn save_delayed(&mut self, seq: u64) -> Result<()> {
+        let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { return self.count_lost(1) };
+        let open = Open::new(seq, &event);
+        let is_saved = self.save(open, &event, Cause::Abandoned, BYTES_MAX.get(), &mut Budget::default())?;
+        self.count_lost(u64::from(!is_saved))
+    }
+
     /// Returns the first free events in `from..end`: one more than a budget can cover, which shows whether any remain.
     fn free_batch(&self, from: u64, end: u64) -> Result<Vec<Open>> {
         if self.progress.free == 0 || from >= end {

@@ -152,3 +152,28 @@ fn discarding_skips_the_events_since_a_rollback_and_keeps_the_dead_letters() {
     assert_eq!(super::triggers::drain(&events, "pay"), "c");
     assert_eq!(Vec::from_iter(dead_letters(&events).into_iter().map(|letter| letter.id)), [unfinished]);
 }
+
+#[test]
+fn the_delayed_events_of_a_removed_trigger_become_its_dead_letters() {
+    for (days, resumes) in [(1, false), (1, true), (40, false)] {
+        let events = subscribed();
+        let delayed = || PublishV2Request::default().topic(topic()).delay_ms((DAY * days).as_millis() as i64);
+        let before = events.call(delayed()).unwrap().id;
+        leave(&events, "pay");
+        let after = events.call(delayed()).unwrap().id;
+        events.advance(DAY * days + HOUR);
+        assert_eq!(Vec::from_iter(dead_letters(&events).iter().map(|letter| &letter.id)), [&before]);
+        events.call(reservation("pay").resume(resumes)).unwrap();
+        events.call(subscription()).unwrap();
+        if !resumes {
+            events.call(replay("function:pay")).unwrap();
+        }
+        let mut handled = vec![];
+        while let Some(delivery) = take(&events) {
+            handled.push(delivery.event.id.clone());
+            settle(&events, delivery, false);
+        }
+        assert_eq!(handled, if resumes { vec![before, after] } else { vec![before] });
+        assert_eq!(group(&events).dead_letters, 0);
+    }
+}

@@ -14,6 +14,7 @@
 use super::delivery::head;
 use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
+use crate::service::delayed::DELAYS;
 use crate::service::groups::{GROUPS, GroupTx, Open};
 use crate::service::positions::JUMPS;
 use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
@@ -78,6 +79,7 @@ pub fn unsubscribe(tx: &mut Tx, req: UnsubscribeRequest) -> Result<LeaveResponse
     change.trigger.consumers.retain(|member| member.consumer != req.consumer);
     if change.trigger.consumers.is_empty() {
         change.trigger.pending = Some(Pending::AbandonBefore(change.work.log.next));
+        change.trigger.delayed_before = change.work.tx.get_or_default(&DELAYS)?.serial;
         change.forget_later()?;
     }
     change.end()
@@ -104,7 +106,8 @@ pub fn proceed(tx: &mut Tx, req: ProceedRequest) -> Result<LeaveResponse> {
         return Ok(LeaveResponse {});
     }
     if req.is_expired && change.trigger.consumers.is_empty() {
-        if may_delete && change.work.queue.dead == 0 && change.trigger.pending.is_none() {
+        let expects_letters = change.trigger.pending.is_some() || change.trigger.delayed_before > 0;
+        if may_delete && change.work.queue.dead == 0 && !expects_letters {
             return change.work.delete().map(|()| LeaveResponse {});
         }
         if may_delete {
@@ -166,6 +169,7 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         }
         if place.is_none() {
             (self.trigger.reservation, self.trigger.is_rolled_back, self.trigger.successor) = (None, false, None);
+            self.trigger.delayed_before = 0;
         }
         // The fix of a bug should not wait for an hour that nobody has chosen.
         let has_default_waits = self.trigger.has_long_default() && req.settings.backoff_ms == 0;
@@ -299,7 +303,9 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
     fn resume(&mut self, from: u64) -> Result<bool> {
         let group = self.work.group.clone();
         let batch = self.work.tx.scan(&UNHANDLED).only(&group).from(&(group.clone(), from)).take(BATCH_EVENTS)?;
-        for ((_, seq), _) in batch.iter().filter(|(_, letter)| letter.cause == Cause::Abandoned) {
+        // The letter of a delayed event can be ahead of the group, which takes it back when it reads the event.
+        let next = self.work.progress.next;
+        for ((_, seq), _) in batch.iter().filter(|((_, seq), letter)| letter.cause == Cause::Abandoned && *seq < next) {
             if let Some(open) = self.work.take_dead_letter(*seq)? {
                 self.work.deliver_again(open)?;
             }

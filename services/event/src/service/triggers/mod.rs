@@ -5,6 +5,7 @@
 //! the consumer's job already has a lease.
 
 pub mod delivery;
+pub mod leftovers;
 pub mod members;
 pub mod reservations;
 pub mod transfer;
@@ -35,6 +36,8 @@ pub struct Trigger {
     /// The work that remains after the last consumer has left or a new one has come. No event is delivered meanwhile.
     pending: Option<Pending>,
     handover: Option<Handover>,
+    /// While it has no consumer, the delayed events below this serial number were waiting when the last one left.
+    delayed_before: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
