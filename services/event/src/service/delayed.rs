@@ -1,6 +1,7 @@
 //! Delayed publishing. An event waits outside the log until it is due, and is then appended under the id that its
 //! publisher was given. One timer for each topic fires when the earliest event is due.
 
+use super::delays::{DELAYED, DELAYS, Delays};
 use super::log::{self, BYTES_MAX, DELAYED_TIMER, REPLY_BYTES, event_bytes};
 use super::publish;
 use super::triggers::leftovers;
@@ -11,21 +12,6 @@ use std::time::Duration;
 
 /// The most events that one command appends. The timer fires again at once if more are due.
 const APPENDED_MAX: usize = 256;
-
-/// The counters of the topic's delayed events. The row exists only while there are such events.
-pub static DELAYS: Row<Delays> = Row::new("delays");
-/// The id and content of the delayed events, by due time in nanoseconds and then in the order of their publishing.
-pub static DELAYED: Table<(i64, u64), (u128, News)> = Table::new("delayed").large();
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Delays {
-    pub events: u64,
-    bytes: u64,
-    /// The number of the next delayed event.
-    pub serial: u64,
-    /// The first key of [`DELAYED`]. Scans start there, so that they do not step over deleted rows.
-    first: (i64, u64),
-}
 
 pub fn publish(tx: &mut Tx, req: PublishV2Request) -> Result<PublishResponse> {
     let PublishV2Request { topic, message, key, delay_ms, at } = req;

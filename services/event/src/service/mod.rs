@@ -4,6 +4,7 @@ mod causes;
 pub mod consume;
 mod dead;
 mod delayed;
+mod delays;
 mod examples;
 pub mod groups;
 mod lines;
@@ -136,8 +137,8 @@ pub fn without_endpoints() -> Service {
         .table(&HELD)
         .row(&watch::WATCHERS)
         .table(&log::PLACES)
-        .row(&delayed::DELAYS)
-        .table(&delayed::DELAYED)
+        .row(&delays::DELAYS)
+        .table(&delays::DELAYED)
         .table(&settings::QUEUES)
         .table(&groups::WAITING)
         .table(&lines::LINES)

@@ -1,7 +1,7 @@
 //! The endpoints that configure, list and delete groups.
 
 use super::dead::{DEAD, DEAD_IDS};
-use super::delayed::DELAYS;
+use super::delays::DELAYS;
 use super::groups::{GROUPS, GroupTx, Progress};
 use super::log::{self, Log, TOPIC};
 use super::names;

@@ -2,7 +2,7 @@
 
 use super::TRIGGERS;
 use super::members::TriggerTx;
-use crate::service::delayed::DELAYS;
+use crate::service::delays::DELAYS;
 use sdk::prelude::*;
 
 /// Returns the groups whose last consumer has left delayed events.

@@ -14,7 +14,7 @@
 use super::delivery::head;
 use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
-use crate::service::delayed::DELAYS;
+use crate::service::delays::DELAYS;
 use crate::service::groups::{GROUPS, GroupTx, Open};
 use crate::service::positions::JUMPS;
 use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
