@@ -108,11 +108,15 @@ impl GroupTx<'_, '_> {
         self.save_unread(end, Cause::Abandoned, BYTES_MAX.get(), &mut budget)
     }
 
-    /// Saves a delayed event that has become due after the removal of its trigger. The group's position stays.
+    /// Saves a delayed event that has become due after the removal of its trigger.
     pub fn save_delayed(&mut self, seq: u64) -> Result<()> {
         let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { return self.count_lost(1) };
         let open = Open::new(seq, &event);
         let is_saved = self.save(open, &event, Cause::Abandoned, BYTES_MAX.get(), &mut Budget::default())?;
+        // The position cannot pass other unread events, which a consumer that resumes must get.
+        if is_saved && self.progress.next.max(self.log.first) == seq {
+            self.progress.next = seq + 1;
+        }
         self.count_lost(u64::from(!is_saved))
     }
 

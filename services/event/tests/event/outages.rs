@@ -177,3 +177,16 @@ fn the_delayed_events_of_a_removed_trigger_become_its_dead_letters() {
         assert_eq!(group(&events).dead_letters, 0);
     }
 }
+
+#[test]
+fn a_trigger_that_resumes_does_not_get_a_delayed_event_whose_letter_was_deleted() {
+    let events = subscribed();
+    events.call(PublishV2Request::default().topic(topic()).delay_ms(1000 * 600)).unwrap();
+    leave(&events, "pay");
+    events.advance(HOUR);
+    assert_eq!(dead_letters(&events).len(), 1);
+    events.call(DeleteDeadLettersRequest::default().topic(topic()).group("function:pay".into()).all(true)).unwrap();
+    events.call(reservation("pay").resume(true)).unwrap();
+    events.call(subscription()).unwrap();
+    assert!(take(&events).is_none());
+}
