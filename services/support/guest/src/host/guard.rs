@@ -212,7 +212,7 @@ impl GuestHost<'_, '_> {
                 Err(error) if error.is(&ID_REUSED) => self.send(call).await,
                 // The code does not get this error, because its `catch` may undo work that has succeeded.
                 Err(error) if error.is(&OTHER_VERSION) => {
-                    self.effects.stop(Stop::Blocked(conflict(write, &guard))).await
+                    self.effects.stop(Stop::Blocked(self.conflict(write, &guard))).await
                 }
                 reply => reply,
             },
@@ -232,6 +232,19 @@ impl GuestHost<'_, '_> {
     fn is_stale(&self, write: &RecordWrite, record: &Target) -> bool {
         let is_replayed = self.counts().replayed_records.contains(record);
         is_replayed || write.overwrites(record) && !self.queries_of(record).is_empty()
+    }
+
+    fn conflict(&self, write: &RecordWrite, guard: &[i64]) -> Error {
+        let likeliest = write.records.iter().zip(guard).max_by_key(|(_, version)| **version);
+        let cause = likeliest.map(|(record, _)| {
+            let is_replayed = self.counts().replayed_records.contains(record);
+            if is_replayed || self.queries_of(record).is_empty() { has_changed(record) } else { has_new_rows(record) }
+        });
+        unsafe_retry(format!(
+            "{}, so the retry does not overwrite it. What the code has done before that write stays done. Retry it afresh, \
+             or give the write its own if_version or where",
+            cause.unwrap_or_default()
+        ))
     }
 
     /// Ends the attempt as the loss of its node would.
@@ -351,17 +364,16 @@ fn with_guard(request: &Value, guard: &[i64]) -> String {
     exact::print(request.to_string())
 }
 
-fn conflict(write: &RecordWrite, guard: &[i64]) -> Error {
-    let likeliest = write.records.iter().zip(guard).max_by_key(|(_, version)| **version);
-    unsafe_retry(format!(
-        "{}, so the retry does not overwrite it. What the code has done before that write stays done. Retry it afresh, \
-         or give the write its own if_version or where",
-        likeliest.map(|(record, _)| has_changed(record)).unwrap_or_default()
-    ))
-}
-
 fn has_changed(record: &Target) -> String {
     format!("the record {:?} of {} has changed since an earlier attempt read it", record.id, record.place)
+}
+
+fn has_new_rows(record: &Target) -> String {
+    format!(
+        "an SQL query has other rows than in an earlier attempt, possibly through this code's own writes. They may \
+         include the record {:?} of {}",
+        record.id, record.place
+    )
 }
 
 pub(super) fn json_of(reply: &StreamReply) -> Value {

@@ -36,7 +36,7 @@ impl GuestHost<'_, '_> {
         queries
     }
 
-    /// Runs those queries again. It compares the rows that have the record's id, or all rows if none had it.
+    /// Runs those queries again. All rows are compared, because a cell that equals the record's id may mean anything.
     pub(super) async fn has_other_rows(&self, record: &Target) -> Result<bool> {
         for query in self.queries_of(record) {
             let current = match self.send(self.call_of(&query.call.service, "Sql", query.call.json.clone())).await {
@@ -44,16 +44,10 @@ impl GuestHost<'_, '_> {
                 Err(error) if matches!(error.code, 400 | 403 | 404 | 413) => return Ok(true),
                 Err(error) => return Err(error),
             };
-            let own = rows_with(&query.reply, &record.id);
-            if query.reply["rows"] != current["rows"] && (own.is_empty() || own != rows_with(&current, &record.id)) {
+            if query.reply["rows"] != current["rows"] {
                 return Ok(true);
             }
         }
         Ok(false)
     }
-}
-
-fn rows_with<'a>(reply: &'a Value, id: &str) -> Vec<&'a Vec<Value>> {
-    let rows = reply["rows"].as_array().into_iter().flatten().filter_map(Value::as_array);
-    rows.filter(|row| row.iter().any(|cell| text(cell).is_some_and(|cell| cell == id))).collect()
 }

@@ -47,6 +47,12 @@ const tasks = {
     await post();
     await commons.db.update({ ...order, record: sent.record });
   },
+  async sqlWithoutIds() {
+    await commons.db.sql({ database: "shop", sql: "select status from orders union all select 'a'" });
+    await note("sending");
+    await post();
+    await commons.db.update({ ...order, record: sent.record });
+  },
   async declined() {
     await commons.wallet.debit(price);
     await post("deliver");

@@ -47,6 +47,7 @@ export const parallelWritesAreNoConflict = meetsEdit("parallel", { added: 1 }, [
 export const anExpandedRecordKeepsAnEdit = meetsEdit("expand", CANCELLED, ["unsafe_retry", "cancelled"]);
 export const anExpandedRecordMayGainAField = meetsEdit("expand", { added: 1 }, ["ok", "sent"]);
 export const aRowOfSqlKeepsAnEdit = meetsEdit("sql", CANCELLED, ["unsafe_retry", "cancelled"]);
+export const aCellThatEqualsTheIdHidesNoEdit = meetsEdit("sqlWithoutIds", CANCELLED, ["unsafe_retry", "cancelled"]);
 export const aRowOfSqlMayGainAField = meetsEdit("sql", { added: 1 }, ["ok", "sent"]);
 
 export async function aDenialRepeatsNoRequestBeforeARefund(t) {
