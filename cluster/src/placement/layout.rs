@@ -10,9 +10,20 @@ pub struct Rule {
     pub replication: usize,
     /// The number of distinct zones.
     pub zones: usize,
+    /// The most replicas that a group may have in one zone.
+    pub zone_limit: usize,
 }
 
 impl Rule {
+    /// Returns the rule for nodes in these zones, which are numbered from 0. The limit for a zone is the lowest that
+    /// leaves room for all replicas, so that a zone holds a group's quorum only if that cannot be avoided.
+    pub fn of(replication: usize, zones: usize, zone: &[usize]) -> Rule {
+        let mut sizes = vec![0_usize; zones];
+        zone.iter().for_each(|zone| sizes[*zone] += 1);
+        let has_room = |limit: &usize| sizes.iter().map(|size| *size.min(limit)).sum::<usize>() >= replication;
+        Rule { replication, zones, zone_limit: (1..replication).find(has_room).unwrap_or(replication) }
+    }
+
     /// Whether there are enough zones for each replica to have its own. If not, each zone gets at least one replica.
     pub fn one_a_zone(&self) -> bool {
         self.zones >= self.replication
@@ -115,9 +126,13 @@ impl Layout {
         if self.on[group].contains(&to) {
             return false;
         }
-        let fresh = others().all(|node| self.zone[node] != self.zone[to]);
+        let neighbours = others().filter(|node| self.zone[*node] == self.zone[to]).count();
+        if neighbours >= self.rule.zone_limit {
+            return false;
+        }
+        let fresh = neighbours == 0;
         match self.rule.one_a_zone() {
-            true => fresh && others().count() < self.rule.replication,
+            true => others().count() < self.rule.replication,
             // Reserve places for the zones that have no replica yet.
             false => others().count() + 1 + self.uncovered(others()) - usize::from(fresh) <= self.rule.replication,
         }
@@ -135,10 +150,11 @@ impl Layout {
     fn trim(&mut self, group: usize, rank: Rank) {
         loop {
             let on = self.on[group].clone();
-            let twice = |node: &usize| on.iter().filter(|other| self.zone[**other] == self.zone[*node]).count() > 1;
-            let doubled: Vec<usize> = on.iter().copied().filter(twice).collect();
+            let in_zone = |node: usize| on.iter().filter(|other| self.zone[**other] == self.zone[node]).count();
+            let above = |limit: usize| on.iter().copied().filter(|node| in_zone(*node) > limit).collect::<Vec<_>>();
+            let (doubled, crowded) = (above(1), above(self.rule.zone_limit));
             let candidates = match self.rule.one_a_zone() {
-                true if !doubled.is_empty() => doubled,
+                _ if !crowded.is_empty() => crowded,
                 true if on.len() > self.rule.replication => on,
                 false if on.len() + self.uncovered(on.iter().copied()) > self.rule.replication => doubled,
                 _ => return,

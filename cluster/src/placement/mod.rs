@@ -53,7 +53,7 @@ pub type Plan = BTreeMap<GroupId, Vec<NodeId>>;
 /// Plans where the replicas of `groups` should be, moving as few as possible from `current`.
 ///
 /// - Each group gets `replication` distinct nodes (at least 1), or all nodes that accept replicas if those are fewer.
-/// - A group's nodes are in as many different zones as possible.
+/// - A group's nodes are in as many different zones as possible, and as few of them as possible are in any one zone.
 /// - Each node holds its share by weight, rounded down or up, as far as the zones allow. A node that is alone in one of
 ///   three zones holds all groups, whatever its weight.
 /// - If no node accepts replicas, the plan is `current`.
@@ -70,7 +70,7 @@ pub fn place(specs: &[NodeSpec], groups: &[GroupId], replication: usize, current
     // Every zone is in `named`, which is sorted.
     let zone: Vec<usize> = specs.values().filter_map(|spec| named.binary_search(&spec.zone.as_str()).ok()).collect();
     let weight: Vec<u32> = specs.values().map(|spec| spec.weight.max(1)).collect();
-    let rule = Rule { replication: replication.clamp(1, nodes.len()), zones: named.len() };
+    let rule = Rule::of(replication.clamp(1, nodes.len()), named.len(), &zone);
     // Groups are placed in order of id, so meta, which is group 0, chooses first.
     let groups: Vec<GroupId> = groups.into_iter().collect();
     let held: Vec<Vec<usize>> = groups.iter().map(|group| held(current, *group, &nodes)).collect();

@@ -37,7 +37,7 @@ pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: 
         let weight = members.iter().map(|node| u128::from(weight[*node])).sum();
         match rule.one_a_zone() {
             true => Part { weight, least: 0, most: all },
-            false => Part { weight, least: all, most: all * members.len() as u128 },
+            false => Part { weight, least: all, most: all * members.len().min(rule.zone_limit) as u128 },
         }
     };
     let whole = Share { over: all * rule.replication as u128, under: 1 };

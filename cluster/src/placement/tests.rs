@@ -26,7 +26,7 @@ fn cluster() -> impl Strategy<Value = Vec<NodeSpec>> {
 /// or random.
 fn planned() -> impl Strategy<Value = (Vec<NodeSpec>, Vec<GroupId>, usize, Plan)> {
     let wild = proptest::collection::vec(proptest::collection::vec(1..28_u64, 0..6), 40);
-    (cluster(), 1..40_usize, 1..6_usize, cluster(), wild, 0..3).prop_map(
+    (cluster(), 1..40_usize, 1..8_usize, cluster(), wild, 0..3).prop_map(
         |(specs, count, replication, others, wild, how)| {
             let current = match how {
                 0 => Plan::new(),
@@ -55,6 +55,14 @@ fn moved(old: &Plan, new: &Plan) -> usize {
     new.iter().map(|(group, on)| on.iter().filter(|node| !before(group, node)).count()).sum()
 }
 
+/// Returns how many of `n` replicas are in the fullest zone, if they are dealt to the zones in turn.
+fn zone_limit(specs: &[NodeSpec], n: usize) -> usize {
+    let turn = |at: usize| specs[..=at].iter().filter(|spec| spec.zone == specs[at].zone).count();
+    let mut turns: Vec<usize> = (0..specs.len()).map(turn).collect();
+    turns.sort_unstable();
+    turns[n.min(specs.len()) - 1]
+}
+
 fn fewest_and_most(counts: impl Iterator<Item = usize> + Clone) -> (usize, usize) {
     (counts.clone().min().unwrap_or(0), counts.max().unwrap_or(0))
 }
@@ -71,6 +79,17 @@ proptest! {
             prop_assert!(on.is_sorted_by(|a, b| a < b), "{group}: {on:?}");
             prop_assert_eq!(on.len(), nodes, "{}: {:?}", group, on);
             prop_assert_eq!(zones(&specs, on).len(), all.min(nodes), "{}: {:?}", group, on);
+        }
+    }
+
+    /// Five replicas in three zones survive the loss of a zone only if none has three of them.
+    #[test]
+    fn no_zone_holds_more_replicas_of_a_group_than_necessary((specs, groups, n, current) in planned()) {
+        for on in place(&specs, &groups, n, &current).values() {
+            for zone in zones(&specs, on) {
+                let held = specs.iter().filter(|spec| spec.zone == zone && on.contains(&spec.node)).count();
+                prop_assert!(held <= zone_limit(&specs, n), "{zone} holds {held} of {on:?}");
+            }
         }
     }
 
@@ -92,7 +111,8 @@ proptest! {
             low
         };
         let all = groups.len() as f64;
-        let bounds = |members: f64| if zones.len() >= n { (0.0, all) } else { (all, all * members) };
+        let limit = zone_limit(&specs, n) as f64;
+        let bounds = |members: f64| if zones.len() >= n { (0.0, all) } else { (all, all * members.min(limit)) };
         let parts: Vec<_> = zones.values().map(|(members, w)| (*w, bounds(*members).0, bounds(*members).1)).collect();
         let among_zones = level(all * n as f64, &parts);
         for (zone, (members, weight)) in &zones {
