@@ -3,7 +3,7 @@
 use super::{Member, MemberState, decode, encode, epoch, now_ns};
 use crate::group::Group;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::meta::{Meta, MetaError, controller, desired_state, differences, update};
+use crate::meta::{Meta, MetaError, controller, desired_state, differences, replication, update};
 use bytes::Bytes;
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
@@ -83,6 +83,10 @@ impl MemberState {
             MetaRequest::Replace { group, nodes } => {
                 let begun = self.update(move |meta| differences::replace(meta, group, &nodes));
                 begun.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
+            }
+            MetaRequest::RaiseReplication { factor } => {
+                let raised = self.update(move |meta| replication::raise(meta, factor));
+                raised.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
             }
             MetaRequest::Overview if self.leads_meta() => {
                 let (meta, now, controller) = (self.current_meta(), self.started.elapsed(), self.lock_controller());

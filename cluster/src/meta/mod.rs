@@ -13,6 +13,7 @@ mod planning;
 pub mod reconciler;
 pub mod recover;
 mod released_text;
+pub mod replication;
 mod report;
 pub mod request;
 mod rows;
@@ -184,8 +185,7 @@ impl Meta {
         !self.duties.contains_key(&node) && self.absent.get(&node) != Some(&Absence::Replaced)
     }
 
-    /// Whether other nodes hold copies of each node's data. If not, a node's damaged files must be kept, because most
-    /// rows in them are intact.
+    /// Whether each group is meant to have several replicas. [`replication::has_copies`] says whether they exist yet.
     pub fn is_replicated(&self) -> bool {
         self.nodes.len() > 1 && self.topology.replication > 1
     }

@@ -54,6 +54,8 @@ pub enum MetaRequest {
     Compared { group: GroupId, found: Differences },
     /// Replace the differing replicas of a group on these nodes. The response is meta. Format 6 introduced it.
     Replace { group: GroupId, nodes: BTreeSet<NodeId> },
+    /// Raise the replication factor. It is idempotent, and the response is meta. Format 7 introduced it.
+    RaiseReplication { factor: u32 },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

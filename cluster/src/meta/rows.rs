@@ -5,6 +5,7 @@
 //! that introduced them is active ([`wire::format`]), so no node meets a row that it cannot read. A missing optional
 //! row has its default value.
 
+use super::eviction::Voters;
 use super::{BackupHealth, Backups, DataKey, Meta, MetaError, NodeRow, key, put};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, de::DeserializeOwned, ser};
 use std::collections::BTreeMap;
@@ -31,6 +32,9 @@ const VOTERS: &str = "voters";
 const BACKUP_HEALTH: &str = "backup_health";
 /// Format 6 introduced this row.
 const DIFFERENCES: &str = "differences";
+/// Format 7 introduced this row. It says whether each electorate in `voters` uses leases, and is missing if the
+/// replication factor implies that.
+const LEASES: &str = "leases";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -90,6 +94,9 @@ impl Meta {
         if let Some(voters) = voters {
             rows.insert(VOTERS.into(), row(voters)?);
         }
+        if let Some(leases) = voters.as_ref().and_then(|voters| voters.leases_to_store(topology)) {
+            rows.insert(LEASES.into(), row(&leases)?);
+        }
         if !differences.is_empty() {
             rows.insert(DIFFERENCES.into(), row(differences)?);
         }
@@ -103,7 +110,7 @@ impl Meta {
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend(
-            [BACKUPS, BACKUP_HEALTH, FOUNDED, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS, DIFFERENCES]
+            [BACKUPS, BACKUP_HEALTH, FOUNDED, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS, LEASES, DIFFERENCES]
                 .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
@@ -116,8 +123,11 @@ impl Meta {
         for (key, row) in rows.range(NODE.as_bytes().to_vec()..b"node0".to_vec()) {
             nodes.push(value(&String::from_utf8_lossy(key), row)?);
         }
+        let topology = get(rows, TOPOLOGY)?.ok_or(MetaError::Missing(TOPOLOGY))?;
+        let leases = get(rows, LEASES)?;
+        let voters = get::<Voters>(rows, VOTERS)?.map(|voters| voters.with_leases(leases, &topology));
         Ok(Meta {
-            topology: get(rows, TOPOLOGY)?.ok_or(MetaError::Missing(TOPOLOGY))?,
+            topology,
             nodes,
             data_key: key_in(rows.get(DATA_KEY.as_bytes()).ok_or(MetaError::Missing(DATA_KEY))?)?,
             backups: get(rows, BACKUPS)?.unwrap_or_default(),
@@ -129,7 +139,7 @@ impl Meta {
             removed: get(rows, REMOVED)?.unwrap_or_default(),
             absent: get(rows, ABSENT)?.unwrap_or_default(),
             rebuilds: get(rows, REBUILDS)?.unwrap_or_default(),
-            voters: get(rows, VOTERS)?,
+            voters,
             differences: get(rows, DIFFERENCES)?.unwrap_or_default(),
         })
     }
@@ -202,7 +212,7 @@ mod tests {
         meta.absent.insert(NodeId(3), super::super::Absence::Down);
         let rebuild = crate::meta::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
         meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
-        meta.voters = Some(crate::meta::eviction::Voters { current: [rebuild.into].into(), next: None });
+        meta.voters = Some(Voters { current: [rebuild.into].into(), uses_leases: true, next: None });
         meta.differences.insert(rebuild.into, crate::meta::differences::Difference::Minority);
         meta
     }

@@ -175,8 +175,7 @@ mod tests {
     #[test]
     fn a_dead_learner_does_not_make_a_group_depend_on_a_full_node() {
         let (room, mut meta) = (DiskPressure::default(), meta(3));
-        let current = meta.topology.placed.iter().map(|placed| placed.replica).collect();
-        meta.voters = Some(crate::meta::eviction::Voters { current, next: None });
+        meta.voters = crate::meta::eviction::Voters::of_all(&meta);
         let moved = meta.topology.placed.iter_mut().find(|placed| placed.group == GROUP && placed.node == NodeId(3));
         moved.unwrap().stage = ReplicaStage::Leaving;
         meta.topology.place(GROUP, NodeId(4));

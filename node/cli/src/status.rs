@@ -17,18 +17,20 @@ fn text(status: &Value) -> String {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
     let led = list("groups").iter().filter(|group| !group["leader"].is_null()).count();
     let free_mib = status["disk"]["free_bytes"].as_u64().unwrap_or(0) >> 20;
-    let facts = [
+    let mut facts = vec![
         ("cluster", format!("{}, format {}", said("cluster_id"), said("format"))),
         ("this node", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
         ("groups", format!("{}, of which {led} have a known leader", list("groups").len())),
         ("can lose", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
     ];
+    // A node of an earlier release does not report the factor.
+    facts.extend(status["replication"].as_u64().map(|factor| ("replicas", format!("up to {factor} of each group"))));
     let nodes = list("nodes").iter().map(|node| {
         let cells = ["state", "disk", "groups_led", "replicas", "version", "listen"].map(|name| plain(&node[name]));
         [format!("n{}", node["id"])].into_iter().chain(cells).collect()
     });
     let mut parts = vec![
-        columns(facts.map(|(name, fact)| vec![name.into(), fact]).into()),
+        columns(facts.into_iter().map(|(name, fact)| vec![name.into(), fact]).collect()),
         table(&["node", "state", "disk", "leads", "replicas", "version", "listen"], nodes),
     ];
     let warnings = [

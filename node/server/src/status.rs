@@ -7,7 +7,7 @@ use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
 use cluster::member::{Member, RegistrationBlocker};
-use cluster::meta::{Meta, Services};
+use cluster::meta::{Meta, Services, replication};
 use cluster::runtime::{GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
@@ -28,6 +28,10 @@ pub trait Status: Send + Sync + 'static {
     fn status(&self) -> serde_json::Value;
     /// Returns `Ok` if the node can answer calls, and otherwise what it is waiting for.
     fn ready(&self) -> Result<(), String>;
+    /// Returns `Ok` once the node's voters have caught up with what they missed before it started.
+    fn caught_up(&self) -> Result<(), String> {
+        Ok(())
+    }
     /// Returns the format version that the cluster writes. It decides whether the newer versions of endpoints
     /// (extensions) can be called.
     fn active_format(&self) -> Format {
@@ -56,6 +60,8 @@ pub struct NodeStatus {
     pub(crate) backup_clock: BackupClock,
     /// The latest health reports of this node and the others.
     pub(crate) reports: tokio::sync::watch::Sender<Vec<Report>>,
+    /// The groups whose voters on this node have not caught up since it started, or `None` until those are known.
+    pub(crate) catching_up: tokio::sync::watch::Sender<Option<Vec<GroupId>>>,
 }
 
 impl Status for NodeStatus {
@@ -95,6 +101,7 @@ impl Status for NodeStatus {
             "nodes": nodes,
             "heard": heard.collect::<Vec<_>>(),
             "groups": meta.topology.all().map(|group| self.group(&meta, group, &leaders)).collect::<Vec<_>>(),
+            "replication": meta.topology.replication,
             "tolerates_failures": self.tolerates(&meta, &alive, &health),
             "oldest_message": health.oldest_message(),
             "advice": self.advice(&meta, &alive, &health),
@@ -110,6 +117,22 @@ impl Status for NodeStatus {
             "disk": json!({ "level": format!("{:?}", room.level()).to_lowercase(), "free_bytes": room.free_bytes() }),
             "log": json!({ "syncs": log.syncs, "entries": log.entries, "bytes": log.bytes }),
         })
+    }
+
+    fn caught_up(&self) -> Result<(), String> {
+        let groups = self
+            .catching_up
+            .borrow()
+            .clone()
+            .ok_or("this node has not compared its replicas with their leaders yet")?;
+        // A group that has lost its quorum has no leader to catch up with, and must not keep the node out of service.
+        let groups = groups.into_iter().filter(|group| self.member.reaches(*group, META_WAIT));
+        let groups: Vec<_> = groups.map(|group| group.0.to_string()).collect();
+        if groups.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("this node is catching up in groups {}", groups.join(", ")))
+        }
     }
 
     fn active_format(&self) -> Format {
@@ -257,24 +280,10 @@ impl NodeStatus {
     }
 
     fn tolerates(&self, meta: &Meta, alive: &[NodeId], health: &Health) -> usize {
-        let spare = |group| {
-            let voters = self.voters(meta, group);
-            let up = voters.iter().filter(|node| alive.contains(node) && health.replicates(group, **node)).count();
-            up.saturating_sub(voters.len() / 2 + 1)
-        };
-        meta.topology.all().map(spare).min().unwrap_or(0)
-    }
-
-    /// Returns the nodes that vote in the group, according to the local replica or, if there is none, to the cluster
-    /// metadata.
-    fn voters(&self, meta: &Meta, group: GroupId) -> Vec<NodeId> {
-        let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
-        let conf = state.and_then(|state| cluster::runtime::members(&state).ok()).map(|(_, conf)| conf);
-        match conf.filter(|conf| !conf.voters.is_empty()) {
-            // A voter that the metadata no longer lists maps to no real node, so it counts as down.
-            Some(conf) => conf.voters.iter().map(|v| meta.topology.node_of(group, *v).unwrap_or_default()).collect(),
-            None => meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).map(|p| p.node).collect(),
-        }
+        let conf_of = |group| Some(cluster::runtime::members(&self.slots.get(&group)?.get()?.state()).ok()?.1);
+        replication::tolerated_failures(meta, conf_of, |group, node| {
+            alive.contains(&node) && health.replicates(group, node)
+        })
     }
 
     /// Describes the problems of the network and of the nodes, one on each line.
@@ -282,7 +291,8 @@ impl NodeStatus {
         let mut lines: Vec<String> =
             health.network_faults().into_iter().chain(health.symptoms()).map(|(what, _)| what).collect();
         lines.extend(
-            (health.lost_writes() > 0).then(|| "the cluster has lost writes that are in the log archive".into()),
+            (health.lost_writes() > 0)
+                .then(|| "the cluster has lost writes that are in its backups, or shares them with a clone".into()),
         );
         lines.extend(health.has_archive_gap().then(|| "the log archive has a gap".into()));
         if !lines.is_empty() {

@@ -10,6 +10,7 @@ use cluster::group::Group;
 use cluster::meta::eviction::Voters;
 use cluster::meta::{DesiredState, Meta, controller};
 use cluster::topology::ReplicaStage;
+use std::collections::BTreeSet;
 use storage::state::{Order, View};
 use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
@@ -85,7 +86,7 @@ impl World {
         self.request_three_replicas()?;
         self.stop_clients();
         self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
-        if self.unrest().is_some() && self.newest_meta().is_some_and(|meta| meta.topology.replication != 3) {
+        if self.unrest().is_some() && self.newest_meta().is_some_and(|meta| meta.topology.replication < 3) {
             // The operator's last resize was still in progress.
             self.request_three_replicas()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
@@ -96,11 +97,12 @@ impl World {
         }
     }
 
+    /// Undoes the faults that have lowered the replication factor. A raised factor stays.
     fn request_three_replicas(&mut self) -> Result<(), String> {
         // A change to meta that was in flight during a leader change may be lost, so it is repeated until it has taken
         // effect.
         let deadline = self.now + HEALING_MS * MS;
-        while self.now < deadline && self.newest_meta().is_none_or(|meta| meta.topology.replication != 3) {
+        while self.now < deadline && self.newest_meta().is_none_or(|meta| meta.topology.replication < 3) {
             self.script(|meta| resize(meta, 3));
             let before = self.now;
             self.run_until(before + 300 * MS, |_| false)?;
@@ -157,8 +159,10 @@ impl World {
         if controller::plan(&mut after).is_err() || after != *newest {
             return Some("the placement controller still has changes to make".into());
         }
-        let placed = newest.topology.placed.iter().map(|placed| placed.replica).collect();
-        if newest.active >= Format::V5 && newest.voters != Some(Voters { current: placed, next: None }) {
+        let current = newest.topology.placed.iter().map(|placed| placed.replica).collect();
+        let holders: BTreeSet<NodeId> = newest.topology.placed.iter().map(|placed| placed.node).collect();
+        let uses_leases = holders.len() > factor(newest);
+        if newest.active >= Format::V5 && newest.voters != Some(Voters { current, uses_leases, next: None }) {
             return Some(format!("voters {:?} do not match the placement {:?}", newest.voters, newest.topology.placed));
         }
         for (number, machine) in self.members() {
@@ -185,7 +189,7 @@ impl World {
         let mut replicas: Vec<ReplicaId> = meta.topology.of(group).map(|placed| placed.replica).collect();
         replicas.sort_unstable();
         let available = meta.nodes.iter().filter(|row| !meta.duties.contains_key(&row.node)).count();
-        if replicas.len() != available.min(3) {
+        if replicas.len() != available.min(factor(meta)) {
             return Some(format!("{group} has {} replicas on {available} nodes", replicas.len()));
         }
         if let Some(placed) = meta.topology.of(group).find(|placed| meta.duties.contains_key(&placed.node)) {
@@ -237,4 +241,9 @@ impl World {
         }
         Ok(())
     }
+}
+
+/// Returns the replication factor that a healed cluster has.
+fn factor(meta: &Meta) -> usize {
+    meta.topology.replication.max(3).into()
 }

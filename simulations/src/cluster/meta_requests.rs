@@ -181,7 +181,13 @@ impl World {
         observed.absent.retain(|_, _| !self.has_mutant(RecoveryMutant::IgnoreAbsence));
         observed.cancelled.retain(|_, _| !self.has_mutant(RecoveryMutant::KeepDeadMoves));
         let retires_early = self.plan.has(Mutant::RetireAtOnce);
+        let ends_leases_early = self.has_mutant(RecoveryMutant::EndLeasesEarly);
         let round = move |meta: &mut Meta| {
+            if ends_leases_early {
+                // In this format, the factor alone decides whether a new electorate uses leases. The round restores the
+                // newest format at its end.
+                meta.active = wire::Format::V6;
+            }
             if retires_early {
                 retire_at_once(meta);
             }

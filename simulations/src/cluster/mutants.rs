@@ -58,6 +58,12 @@ pub enum RecoveryMutant {
     CountLearners,
     /// A move to a node that is down and being removed is never cancelled (P30).
     KeepDeadMoves,
+    /// The replication factor decides whether leases are used, so a raise ends them in one step (P43).
+    LeasesFromFactor,
+    /// After a raise, the next electorate uses no leases although groups still lack voters (P43).
+    EndLeasesEarly,
+    /// Replicas count towards the tolerated failures as soon as they are placed (P43).
+    CountPlacedReplicas,
 }
 
 /// Removes the leaving nodes from the cluster, even if they still hold replicas.

@@ -36,6 +36,12 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Reads the identity of a data directory without locking it. Returns `None` if it is missing or unreadable.
+    pub fn peek(dir: &Path) -> Option<Identity> {
+        let file = dir.join(super::IDENTITY);
+        Identity::read(&std::fs::read_to_string(&file).ok()?, &file, Formats::KNOWN).ok()
+    }
+
     pub(super) fn text(&self) -> String {
         let complete = if self.complete { "yes" } else { "no" };
         let (node, incarnation) = (self.node.0, self.incarnation.0);

@@ -4,11 +4,13 @@
 //! learner's failure costs no node its lease. Nodes learn of a new electorate at different times, so it changes in two
 //! steps, like a joint configuration in Raft. While meta lists both, a lease needs both and an eviction must be safe
 //! under both. The old one is dropped when no set of nodes can hold leases without knowing the new one.
+//!
+//! Whether leases are used at all is part of the electorate, and changes in the same two steps (P43).
 
 use super::is_majority;
 use crate::consensus::Conf;
 use crate::meta::Meta;
-use crate::topology::Placement;
+use crate::topology::{Placement, Topology};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Format;
@@ -23,6 +25,9 @@ const SMALL_CLUSTER: usize = 3;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Voters {
     pub current: BTreeSet<ReplicaId>,
+    /// Whether the current electorate uses leases. It is stored in a row of its own.
+    #[serde(skip)]
+    pub uses_leases: bool,
     pub next: Option<NextVoters>,
 }
 
@@ -30,6 +35,9 @@ pub struct Voters {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextVoters {
     pub replicas: BTreeSet<ReplicaId>,
+    /// Whether it uses leases. It is stored in the same row as [`Voters::uses_leases`].
+    #[serde(skip)]
+    pub uses_leases: bool,
     /// The first version of meta that lists it.
     pub since: u64,
 }
@@ -39,12 +47,45 @@ impl Voters {
     /// joins, because that node's learners would otherwise count, and their death could stop the only voter.
     pub(crate) fn of_all(meta: &Meta) -> Option<Voters> {
         let current = meta.topology.placed.iter().map(|placed| placed.replica).collect();
-        (meta.active >= Format::V5).then_some(Voters { current, next: None })
+        let uses_leases = Layout::of_set(&meta.topology, &current).implies_leases(&meta.topology);
+        (meta.active >= Format::V5).then_some(Voters { current, uses_leases, next: None })
+    }
+
+    /// Returns the record after an eviction. Every placed replica counts until the groups report their membership, and
+    /// that usually needs no record. It does if the factor would end the use of leases in one step.
+    pub(super) fn after_eviction(meta: &Meta, used_leases: bool) -> Option<Voters> {
+        let all = Voters::of_all(meta).filter(|all| used_leases && !all.uses_leases)?;
+        Layout::of_set(&meta.topology, &all.current).may_add_leases(meta).then_some(Voters { uses_leases: true, ..all })
+    }
+
+    /// Returns the replicas of each electorate, and whether it uses leases.
+    pub fn electorates(&self) -> impl Iterator<Item = (&BTreeSet<ReplicaId>, bool)> {
+        let next = self.next.as_ref().map(|next| (&next.replicas, next.uses_leases));
+        [(&self.current, self.uses_leases)].into_iter().chain(next)
+    }
+
+    /// Returns whether each electorate uses leases, or `None` if the replication factor implies all of that. Before
+    /// format 7 it always does.
+    pub(crate) fn leases_to_store(&self, topology: &Topology) -> Option<Vec<bool>> {
+        let actual: Vec<bool> = self.electorates().map(|(_, uses_leases)| uses_leases).collect();
+        (actual != self.implied_leases(topology)).then_some(actual)
+    }
+
+    /// Completes a decoded record with the result of [`Voters::leases_to_store`].
+    pub(crate) fn with_leases(mut self, stored: Option<Vec<bool>>, topology: &Topology) -> Voters {
+        let values = stored.unwrap_or_else(|| self.implied_leases(topology));
+        let fields = [&mut self.uses_leases].into_iter().chain(self.next.as_mut().map(|next| &mut next.uses_leases));
+        fields.zip(values).for_each(|(field, value)| *field = value);
+        self
+    }
+
+    fn implied_leases(&self, topology: &Topology) -> Vec<bool> {
+        self.sets().map(|set| Layout::of_set(topology, set).implies_leases(topology)).collect()
     }
 
     /// Returns the current electorate, and the next one if there is any.
     pub fn sets(&self) -> impl Iterator<Item = &BTreeSet<ReplicaId>> {
-        [&self.current].into_iter().chain(self.next.as_ref().map(|next| &next.replicas))
+        self.electorates().map(|(replicas, _)| replicas)
     }
 
     /// Whether the replica is in either electorate.
@@ -59,20 +100,21 @@ pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: 
     let Some(all) = Voters::of_all(meta) else { return };
     let mut voters = meta.voters.clone().unwrap_or(all);
     let finish = |voters: &mut Voters| {
-        let is_acknowledged = |next: &mut NextVoters| {
+        let is_acknowledged = |next: &NextVoters| {
             let knows = |node| running.get(&node).is_some_and(|version| *version >= next.since);
-            can_replace(meta, &voters.current, &next.replicas, knows)
+            can_replace(meta, voters, next, knows)
         };
-        if let Some(next) = voters.next.take_if(is_acknowledged) {
-            voters.current = next.replicas;
+        if let Some(next) = voters.next.clone().filter(is_acknowledged) {
+            *voters = Voters { current: next.replicas, uses_leases: next.uses_leases, next: None };
         }
     };
     finish(&mut voters);
+    let replicas = reported_voters(meta, &voters.current, confs);
+    let uses_leases = Layout::of_set(&meta.topology, &replicas).needs_leases(meta);
+    let is_new = replicas != voters.current || uses_leases != voters.uses_leases;
+    let wanted = is_new.then(|| NextVoters { replicas, uses_leases, since: meta.version() + 1 });
     // A change of the electorate is started, or continued, only if the running nodes can finish it.
-    let is_possible =
-        |next: &NextVoters| can_replace(meta, &voters.current, &next.replicas, |node| running.contains_key(&node));
-    let wanted = NextVoters { replicas: reported_voters(meta, &voters.current, confs), since: meta.version() + 1 };
-    let wanted = Some(wanted).filter(|wanted| wanted.replicas != voters.current);
+    let is_possible = |next: &NextVoters| can_replace(meta, &voters, next, |node| running.contains_key(&node));
     voters.next = voters.next.clone().into_iter().chain(wanted).find(is_possible);
     finish(&mut voters);
     meta.voters = Some(voters);
@@ -88,19 +130,15 @@ fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<
     meta.topology.placed.iter().filter(votes).map(|placed| placed.replica).collect()
 }
 
-/// Whether the electorate `old` may be dropped once the nodes selected by `is_in` have saved the electorate `new`.
-/// Those nodes must keep their leases. The other nodes must be unable to renew theirs or, if `old` uses no leases,
-/// unable to run any group.
-fn can_replace(
-    meta: &Meta,
-    old: &BTreeSet<ReplicaId>,
-    new: &BTreeSet<ReplicaId>,
-    is_in: impl Fn(NodeId) -> bool + Copy,
-) -> bool {
-    let (old, new) = (Electorate::of_set(meta, old), Electorate::of_set(meta, new));
+/// Whether the current electorate of `old` may be dropped once the nodes selected by `is_in` have saved the electorate
+/// `new`. Those nodes must keep their leases. The other nodes must be unable to renew theirs or, if `old` uses no
+/// leases, unable to run any group.
+fn can_replace(meta: &Meta, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+    let of = |replicas, uses_leases| Electorate { layout: Layout::of_set(&meta.topology, replicas), uses_leases };
+    let (old, new) = (of(&old.current, old.uses_leases), of(&new.replicas, new.uses_leases));
     match old.uses_leases {
         true => old.prevails(is_in) && new.prevails(is_in),
-        false => !new.uses_leases || new.holds_all(is_in),
+        false => !new.uses_leases || new.layout.holds_all(is_in),
     }
 }
 
@@ -109,14 +147,22 @@ pub(crate) struct Electorates(Vec<Electorate>);
 
 impl Electorates {
     pub(crate) fn of(meta: &Meta, evicted: &BTreeSet<NodeId>) -> Electorates {
-        let of = |set: Option<&BTreeSet<ReplicaId>>| {
-            let is_listed = |placed: &Placement| set.is_none_or(|set| set.contains(&placed.replica));
-            Electorate::of(meta, |placed| is_listed(placed) && !evicted.contains(&placed.node))
+        let (topology, remains) = (&meta.topology, |placed: &Placement| !evicted.contains(&placed.node));
+        let Some(voters) = &meta.voters else {
+            let layout = Layout::of(topology, remains);
+            let uses_leases = layout.implies_leases(topology) && meta.active >= Format::V4;
+            return Electorates(vec![Electorate { layout, uses_leases }]);
         };
-        Electorates(match &meta.voters {
-            Some(voters) => voters.sets().map(Some).map(of).collect(),
-            None => vec![of(None)],
-        })
+        let of = |(replicas, uses_leases): (&BTreeSet<ReplicaId>, bool)| {
+            let layout = Layout::of(topology, |placed| replicas.contains(&placed.replica) && remains(placed));
+            Electorate { uses_leases: uses_leases && layout.nodes.len() > SMALL_CLUSTER, layout }
+        };
+        Electorates(voters.electorates().map(of).collect())
+    }
+
+    /// Whether any of the electorates uses leases.
+    pub(super) fn use_leases(&self) -> bool {
+        self.0.iter().any(|electorate| electorate.uses_leases)
     }
 
     /// Whether the nodes of a set can renew each other's leases. Where leases are used, two disjoint sets never can.
@@ -131,41 +177,64 @@ impl Electorates {
 
     /// Whether the nodes of a set hold a majority of any group.
     pub(super) fn holds_any(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
-        self.0.iter().flat_map(|electorate| electorate.groups.values()).any(|nodes| is_majority(nodes, is_in))
+        self.0.iter().flat_map(|electorate| electorate.layout.groups.values()).any(|nodes| is_majority(nodes, is_in))
     }
 }
 
-/// The nodes that hold the replicas of one electorate.
 struct Electorate {
-    nodes: Vec<NodeId>,
-    groups: BTreeMap<GroupId, Vec<NodeId>>,
+    layout: Layout,
     uses_leases: bool,
 }
 
 impl Electorate {
-    fn of(meta: &Meta, counts: impl Fn(&Placement) -> bool) -> Electorate {
+    /// A set with a majority of the nodes can renew its leases, unless the remaining nodes hold a majority of every
+    /// group. In that case the remaining nodes must keep running, as when the largest of three zones fails.
+    fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        !self.uses_leases
+            || self.layout.holds_all(is_in)
+            || (is_majority(&self.layout.nodes, is_in) && !self.layout.holds_all(|node| !is_in(node)))
+    }
+}
+
+/// The nodes that hold the replicas of one electorate.
+struct Layout {
+    nodes: Vec<NodeId>,
+    groups: BTreeMap<GroupId, Vec<NodeId>>,
+}
+
+impl Layout {
+    fn of(topology: &Topology, counts: impl Fn(&Placement) -> bool) -> Layout {
         let mut groups: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
-        for placed in meta.topology.placed.iter().filter(|placed| counts(placed)) {
+        for placed in topology.placed.iter().filter(|placed| counts(placed)) {
             groups.entry(placed.group).or_default().push(placed.node);
         }
         let nodes: BTreeSet<NodeId> = groups.values().flatten().copied().collect();
-        let is_large = nodes.len() > SMALL_CLUSTER.max(meta.topology.replication.into());
-        Electorate { nodes: nodes.into_iter().collect(), groups, uses_leases: is_large && meta.active >= Format::V4 }
+        Layout { nodes: nodes.into_iter().collect(), groups }
     }
 
-    fn of_set(meta: &Meta, replicas: &BTreeSet<ReplicaId>) -> Electorate {
-        Electorate::of(meta, |placed| replicas.contains(&placed.replica))
+    fn of_set(topology: &Topology, replicas: &BTreeSet<ReplicaId>) -> Layout {
+        Layout::of(topology, |placed| replicas.contains(&placed.replica))
     }
 
     fn holds_all(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.groups.values().all(|nodes| is_majority(nodes, is_in))
     }
 
-    /// A set with a majority of the nodes can renew its leases, unless the remaining nodes hold a majority of every
-    /// group. In that case the remaining nodes must keep running, as when the largest of three zones fails.
-    fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
-        !self.uses_leases
-            || self.holds_all(is_in)
-            || (is_majority(&self.nodes, is_in) && !self.holds_all(|node| !is_in(node)))
+    /// Whether a new electorate with this layout uses leases. It does while any group lacks a voter on one of its nodes,
+    /// because a minority of the nodes may then hold that group's quorum, and evicting them needs leases.
+    fn needs_leases(&self, meta: &Meta) -> bool {
+        let is_partial = self.groups.values().any(|nodes| nodes.len() < self.nodes.len());
+        self.implies_leases(&meta.topology) || (is_partial && self.may_add_leases(meta))
+    }
+
+    /// Whether the electorate uses leases if meta stores nothing about that.
+    fn implies_leases(&self, topology: &Topology) -> bool {
+        self.nodes.len() > SMALL_CLUSTER.max(topology.replication.into())
+    }
+
+    /// Whether the electorate may use leases although the replication factor does not imply them.
+    fn may_add_leases(&self, meta: &Meta) -> bool {
+        // Gate: stored use of leases.
+        meta.active >= Format::V7 && self.nodes.len() > SMALL_CLUSTER
     }
 }

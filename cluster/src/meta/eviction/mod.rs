@@ -94,18 +94,18 @@ impl Eviction {
         if meta.rebuilds != self.earlier || !self.rebuilt.iter().all(is_there) {
             return Err("the cluster changed while the removal was planned".into());
         }
+        let used_leases = Electorates::of(meta, &BTreeSet::new()).use_leases();
         let stays = |placed: &Placement| !self.lost.contains(&placed.node) && !self.rebuilt.contains_key(&placed.group);
         meta.topology.placed.retain(stays);
-        // Clear the record of which replicas count towards node leases. Every placed replica counts until the groups
-        // report their membership and the controller writes a new record.
-        meta.voters = None;
         self.lost.iter().for_each(|node| desired_state::unregister(meta, *node));
         for (group, source) in &self.rebuilt {
             let number = meta.rebuilds.get(group).map_or(0, |before| before.number) + 1;
             let into = meta.topology.place(*group, source.node);
             meta.rebuilds.insert(*group, Rebuild { number, from: source.replica, into });
         }
-        planning::plan(meta)
+        planning::plan(meta)?;
+        meta.voters = Voters::after_eviction(meta, used_leases);
+        Ok(())
     }
 
     /// Returns the next version of meta when the meta group itself is rebuilt. Only the node that rebuilds it may call

@@ -3,9 +3,9 @@
 use super::*;
 use crate::consensus::Conf;
 use crate::contact::{Contact, CutOff};
-use crate::meta::controller;
 use crate::meta::report::Report;
 use crate::meta::tests::meta;
+use crate::meta::{controller, replication};
 use crate::topology::ReplicaStage;
 use std::time::Duration;
 
@@ -217,6 +217,58 @@ fn nodes_without_leases_are_not_evicted_if_a_move_may_have_given_them_a_quorum()
         survey.holdings[1].conf = Conf { voters: on([2, 3, 4]), voters_outgoing: on([1, 2, 3]), ..Conf::default() };
     }
     assert!(plan(&meta, &nodes(&[3, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
+}
+
+/// Returns the meta of a cluster whose factor has just been raised to 5. Its groups still have the voters `on`.
+fn raised(size: u64, on: &[&[u64]]) -> Meta {
+    let mut meta = cluster(size, on);
+    replication::raise(&mut meta, 5).unwrap();
+    meta
+}
+
+/// Returns meta as another node reads it.
+fn received(meta: &Meta) -> Meta {
+    wire::codec::decode(&wire::codec::encode(meta).unwrap()).unwrap()
+}
+
+#[test]
+fn after_a_raise_leases_end_in_two_steps_once_every_group_has_all_its_voters() {
+    let (all, old): (&[u64], [&[u64]; 3]) = (&[1, 2, 3, 4, 5], [&[1, 2, 3], &[3, 4, 5], &[1, 2, 4]]);
+    let mut meta = raised(5, &old);
+    let mut round = |voters: [&[u64]; 3], running: &[u64]| {
+        record(&mut meta, &voters, running);
+        assert_eq!(received(&meta), meta);
+        (prevails(&meta, &[4, 5]), can_evict(&meta, &nodes(&[4, 5])), meta.rows().unwrap().contains_key(&b"leases"[..]))
+    };
+    for voters in [old, old, [all, old[1], all], [all, old[1], all]] {
+        assert_eq!(round(voters, all), (false, true, true), "n4 and n5 are the quorum of a group");
+    }
+    assert_eq!(round([all; 3], all), (false, false, true), "a lease needs both, and an eviction is safe under both");
+    assert_eq!(round([all; 3], all), (true, true, false));
+}
+
+#[test]
+fn an_eviction_during_a_raise_does_not_end_the_use_of_leases() {
+    let mut meta = raised(7, &[&[1, 6, 7], &[2, 3, 4], &[1, 5, 6]]);
+    let voters = meta.voters.clone().unwrap().current;
+    let mut survivors = surveys(&meta, &[1, 2, 3, 4, 5]);
+    for holding in survivors.iter_mut().flat_map(|survey| &mut survey.holdings) {
+        holding.conf.voters.retain(|replica| voters.contains(replica));
+    }
+    let eviction = plan(&meta, &nodes(&[6, 7]), &survivors).unwrap().unwrap();
+    meta = eviction.next_meta(&meta).unwrap();
+    assert!(!prevails(&received(&meta), &[1]), "the other four may not know of this version, and evict n1");
+}
+
+#[test]
+fn the_use_of_leases_follows_the_factor_before_format_7() {
+    for (active, uses_leases) in [(Format::V6, false), (Format::V7, true)] {
+        let mut meta = Meta { active, ..five() };
+        meta.topology.replication = 5;
+        (0..2).for_each(|_| record(&mut meta, &[], &[1, 2, 3, 4, 5]));
+        let is_stored = meta.rows().unwrap().contains_key(&b"leases"[..]);
+        assert_eq!((!prevails(&meta, &[4, 5]), is_stored), (uses_leases, uses_leases));
+    }
 }
 
 #[test]

@@ -233,7 +233,7 @@ impl Opened {
             Member::new(node_parts.member(cached, me).map_err(AssemblyError::Kept)?, &running, network.clone());
         let (jump_file, refused) = JumpFile::open(&node_parts.folder).map_err(AssemblyError::Kept)?;
         member.set_refused_jump(refused);
-        read_damage::watch(&*node_parts.engine, member.meta(), on_fatal);
+        read_damage::watch(&*node_parts.engine, node_parts.node, member.meta(), on_fatal);
         let _ = incoming.member.set(member.clone());
         let _ = running.way.set(outward(&network, &member, tokio::runtime::Handle::current()));
         let living = tokio::spawn(member.clone().run());
@@ -287,6 +287,7 @@ impl Opened {
             hot: router.hot(),
             backup_clock,
             reports: Default::default(),
+            catching_up: Default::default(),
         };
         let status = Arc::new(status);
         let tenants = Tenants::new(Arc::new(router.clone()), Some(status.clone()));

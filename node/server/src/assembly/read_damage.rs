@@ -1,6 +1,6 @@
 //! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
 
-use cluster::meta::Meta;
+use cluster::meta::{Meta, replication};
 use cluster::runtime::Fatal;
 use cluster::runtime::threads::OnFatal;
 use std::cell::Cell;
@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use storage::state::Engine;
 use tokio::sync::watch;
+use wire::ids::NodeId;
 
 /// The remedy for a node that has the only copy of its data.
 pub(crate) const RESTORE: &str = "restore a backup with `commons restore`, or put back a copy of the whole data directory. \
@@ -33,10 +34,10 @@ pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
 
 /// Stops the node when a read finds damage, if other nodes hold the same data. A node with the only copy keeps running
 /// and answers with the error, because its other rows are intact.
-pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
+pub fn watch(engine: &dyn Engine, me: NodeId, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
     let (met, is_logged) = (AtomicBool::new(false), AtomicBool::new(false));
     engine.on_damage(Box::new(move |error| {
-        if !meta.borrow().is_replicated() {
+        if !replication::has_copies(&meta.borrow(), me) {
             if !is_logged.swap(true, Ordering::Relaxed) {
                 tracing::error!(%error, "this node has the only copy of the damaged rows; to get them back, {RESTORE}");
             }

@@ -1,10 +1,11 @@
-//! The operator's endpoints for comparing and replacing replicas.
+//! The operator's endpoints for comparing, replacing and adding replicas.
 
 use wire::{Format, api_types};
 
 actors::system_endpoints! {
     "CompareReplicas": CompareReplicasRequest => ReplicaComparison { const SINCE: Format = Format::V6; };
     "ReplaceReplicas": ReplaceReplicasRequest => ReplaceReplicasResponse { const SINCE: Format = Format::V6; };
+    "RaiseReplication": RaiseReplicationRequest => RaiseReplicationResponse { const SINCE: Format = Format::V7; };
 }
 
 api_types! {
@@ -42,4 +43,14 @@ api_types! {
 
     /// The replacement has begun. `Moves` shows its progress.
     pub struct ReplaceReplicasResponse {}
+
+    /// Raises the number of replicas of every group, including the one that holds the cluster's metadata. It cannot be
+    /// lowered again.
+    pub struct RaiseReplicationRequest {
+        /// The new number of replicas, at most 7. The cluster must have that many running nodes that are not drained.
+        pub factor: u32,
+    }
+
+    /// The factor is stored. `Moves` shows the replicas that are still being copied.
+    pub struct RaiseReplicationResponse {}
 }

@@ -15,7 +15,10 @@ pub(crate) use findings::findings;
 use crate::admin::{NO_ANSWER, REFUSED};
 use crate::assembly::Assembled;
 use crate::assembly::row_hashes::{Hasher, RowHash, Step};
-use api::{CompareReplicasRequest, ReplaceReplicasRequest, ReplaceReplicasResponse, ReplicaComparison};
+use api::{
+    CompareReplicasRequest, RaiseReplicationRequest, RaiseReplicationResponse, ReplaceReplicasRequest,
+    ReplaceReplicasResponse, ReplicaComparison,
+};
 use cluster::member::{Member, kind};
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::meta::{Meta, differences};
@@ -36,7 +39,7 @@ const MIB_PER_SECOND: u32 = 64;
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const LEADER_RETRY: Duration = Duration::from_millis(100);
 
-/// Coordinates comparisons and replacements.
+/// Coordinates comparisons and replacements, and passes on requests for more replicas.
 pub struct Comparer {
     me: NodeId,
     member: Member,
@@ -77,6 +80,12 @@ impl Comparer {
         let (group, nodes) = (self.group(request.group)?, request.nodes.into_iter().map(NodeId).collect());
         self.change_meta(MetaRequest::Replace { group, nodes }).await?;
         Ok(ReplaceReplicasResponse::default())
+    }
+
+    /// Answers `_.RaiseReplication`.
+    pub async fn raise(&self, request: RaiseReplicationRequest) -> Result<RaiseReplicationResponse, Error> {
+        self.change_meta(MetaRequest::RaiseReplication { factor: request.factor }).await?;
+        Ok(RaiseReplicationResponse::default())
     }
 
     pub(crate) fn meta(&self) -> Arc<Meta> {

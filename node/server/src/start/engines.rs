@@ -27,8 +27,10 @@ pub async fn open_or_replace(
     token: &str,
     mut stop: shutdown::Stop,
 ) -> Result<Option<(DataDir, Opened)>, StartError> {
+    let me = folder.identity().expect("the node's identity is set before the engines are opened").node;
+    let has_copies = |cached: &CachedMeta| cluster::meta::replication::has_copies(&cached.meta, me);
     if let Some(reason) = damage::noted(&config.data)
-        && let Some(cached) = cached.as_mut().filter(|cached| cached.meta.is_replicated())
+        && let Some(cached) = cached.as_mut().filter(|cached| has_copies(cached))
     {
         tracing::error!(%reason, "this node last stopped because its data is damaged");
         cached.lost = true;
@@ -55,7 +57,7 @@ pub async fn open_or_replace(
                 damage::forget(&config.data);
                 return Ok(Some((folder, opened)));
             }
-            (Err(error), Some(cached)) if error.is_damage() && cached.meta.is_replicated() => {
+            (Err(error), Some(cached)) if error.is_damage() && has_copies(cached) => {
                 tracing::error!(%error, "this node's data is damaged and will be copied from the other nodes");
                 cached.lost = true;
             }
