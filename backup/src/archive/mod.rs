@@ -14,4 +14,4 @@ mod successor;
 
 pub use catalog::{Catalog, Range, Wanted, choose};
 pub use lost_writes::LostWrites;
-pub use route::Route;
+pub use route::{Route, RowFilter};

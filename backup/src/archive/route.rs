@@ -7,10 +7,15 @@ use crate::read::Unlocked;
 use crate::store::Store;
 use crate::{Error, Progress, transfer};
 use bytes::Bytes;
-use cluster::entry::EntryError;
+use cluster::entry::{Entry, EntryError};
 use cluster::runtime::{CopiedReplica, Fatal};
 use futures::{Stream, TryStreamExt};
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use storage::state::Op;
+
+/// Says by its key whether a row is restored.
+pub type RowFilter = Arc<dyn Fn(&[u8]) -> bool + Send + Sync>;
 
 /// A backup, and the archive files that must be replayed on top of it to restore one point.
 #[derive(Debug)]
@@ -30,6 +35,15 @@ fn damaged(path: &str, why: &str) -> Error {
 
 fn decode(path: &str, file: &[u8], keys: &Keys) -> Result<(layout::Index, Vec<Bytes>), Error> {
     layout::decode(path, file, keys).ok_or_else(|| damaged(path, "was altered or renamed"))
+}
+
+/// Removes the writes of unwanted rows from an entry. Its fencing token stays, so that later entries still apply.
+fn filtered(encoded: Bytes, keeps: &RowFilter) -> Bytes {
+    // An entry of Raft itself is empty, and replaying reports any other that does not decode.
+    let Ok(mut entry) = Entry::decode(encoded.clone()) else { return encoded };
+    let all = entry.ops.len();
+    entry.ops.retain(|op| !matches!(op, Op::Put { key, .. } if !keeps(key)));
+    if entry.ops.len() == all { encoded } else { entry.encode() }
 }
 
 /// Fetches archive files in order, and verifies their checksums.
@@ -81,6 +95,18 @@ impl Route {
         replicas: &mut [CopiedReplica],
         progress: Progress<'_>,
     ) -> Result<(), Error> {
+        self.replay_rows(store, backup, replicas, None, progress).await
+    }
+
+    /// Like [`Route::replay`]. With a filter, it writes only the rows that this keeps.
+    pub async fn replay_rows(
+        &self,
+        store: &dyn Store,
+        backup: &Unlocked,
+        replicas: &mut [CopiedReplica],
+        keeps: Option<&RowFilter>,
+        progress: Progress<'_>,
+    ) -> Result<(), Error> {
         let Some((last, _)) = self.parts.last() else { return Ok(()) };
         let (mut reached, mut point) = (backup.header.indexes.clone(), Vec::<Position>::new());
         let (mut parts, mut done, total) = (fetch(store, self.parts.iter().collect()), 0, self.log_bytes());
@@ -96,6 +122,9 @@ impl Route {
                 fresh.drain(..(*at - run.after).min(run.count) as usize);
                 *at += fresh.len() as u64;
                 let Some(replica) = replicas.iter_mut().find(|replica| replica.group.0 == run.group) else { continue };
+                if let Some(keeps) = keeps {
+                    fresh = fresh.into_iter().map(|entry| filtered(entry, keeps)).collect();
+                }
                 replica.replay(fresh).map_err(|error| match error {
                     Fatal::Entry(EntryError::Newer(_)) => Error::Newer(self.manifest.name.clone()),
                     error => Error::Store(format!("cannot apply {path}: {error}")),

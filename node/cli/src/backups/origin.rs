@@ -8,7 +8,7 @@ use actors::env::{Env, SystemEnv};
 use backup::archive::{self, Catalog, Wanted};
 use backup::manifest::Manifest;
 use node_server::recovery::regroup::Regroup;
-use node_server::recovery::restore::{self, RestoreError, Restored};
+use node_server::recovery::restore::{self, Changes, RestoreError, Restored};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -102,7 +102,7 @@ impl Origin {
 
     /// Creates the data directory `data`, and prints any warnings about the chosen point.
     pub(super) async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
-        self.restore_regrouped(data, None).await
+        self.restore_with(data, Changes::default()).await
     }
 
     /// Fails if a file of the log archive is missing between the backup `base` and the requested restore point.
@@ -117,9 +117,13 @@ impl Origin {
 
     pub(super) async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
         let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
+        self.restore_with(data, Changes { regroup, keeps: None }).await
+    }
+
+    pub(super) async fn restore_with(&self, data: &Path, changes: Changes<'_>) -> Result<Restored, Failure> {
         let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
         let wanted = self.wanted();
-        let restored = restore::restore(&*store, &secrets, &wanted, data, regroup, &progress_bar("restoring")).await;
+        let restored = restore::restore(&*store, &secrets, &wanted, data, changes, &progress_bar("restoring")).await;
         let restored = restored.map_err(|error| match error {
             RestoreError::Backup(backup::Error::Damaged { .. }) => {
                 Failure::Run(format!("{error}. Name another backup; `commons backup verify` shows which are intact"))

@@ -13,7 +13,7 @@ use crate::bootstrap::{formats, token};
 use actors::clock::differed_from_wall_clock;
 use actors::env::{Env, SystemEnv};
 use backup::Progress;
-use backup::archive::{self, Route, Wanted};
+use backup::archive::{self, Route, RowFilter, Wanted};
 use backup::manifest::Manifest;
 use backup::read::{Downloaded, Unlocked};
 use backup::store::Store;
@@ -68,6 +68,14 @@ pub struct Restored {
     pub warnings: Vec<String>,
 }
 
+/// How the new cluster differs from the one in the backup.
+#[derive(Default)]
+pub struct Changes<'a> {
+    pub regroup: Option<Regroup<'a>>,
+    /// Selects the rows to restore, for a cluster from which only some are read.
+    pub keeps: Option<RowFilter>,
+}
+
 fn unwritable(error: impl std::fmt::Display) -> RestoreError {
     RestoreError::Write(error.to_string())
 }
@@ -79,7 +87,7 @@ pub async fn restore(
     secrets: &[Secret],
     wanted: &Wanted,
     data: &Path,
-    regroup: Option<Regroup<'_>>,
+    changes: Changes<'_>,
     progress: Progress<'_>,
 ) -> Result<Restored, RestoreError> {
     let mut route = archive::choose(store, wanted, SystemEnv.wall_ns()).await?;
@@ -94,7 +102,7 @@ pub async fn restore(
             None => Ok(folder),
             Some(_) => Err(RestoreError::NotEmpty(data.into())),
         })?;
-    let (cluster, node) = build(store, &backup, &mut route, meta, regroup, &draft, progress)
+    let (cluster, node) = build(store, &backup, &mut route, meta, changes, &draft, progress)
         .await
         .inspect_err(|_| discard(data, &created))?;
     publish(&draft, data).map_err(unwritable)?;
@@ -131,7 +139,7 @@ pub fn check_empty(data: &Path) -> Result<(), RestoreError> {
 async fn meta_of_backup(store: &dyn Store, backup: &Unlocked) -> Result<Meta, RestoreError> {
     let engine: Arc<dyn Engine> = Arc::new(Memory::new());
     let replica = CopiedReplica::empty(&engine, GroupId::META, ReplicaId(1)).map_err(unwritable)?;
-    copy(store, backup, std::slice::from_ref(&replica), &mut |_| ()).await?;
+    copy(store, backup, std::slice::from_ref(&replica), None, &mut |_| ()).await?;
     read_meta(backup, &replica)
 }
 
@@ -150,6 +158,7 @@ async fn copy(
     store: &dyn Store,
     backup: &Unlocked,
     replicas: &[CopiedReplica],
+    keeps: Option<&RowFilter>,
     copied: &mut dyn FnMut(u64),
 ) -> Result<(), RestoreError> {
     let end = replicas.iter().map(|replica| replica.group.0 + 1).max().unwrap_or(0);
@@ -164,7 +173,8 @@ async fn copy(
                     let replica = replicas.iter().find(|replica| replica.group.0 == chunk.group);
                     let missing = || unwritable(format!("group {} has no replica", chunk.group));
                     let to = replica.ok_or_else(missing)?.store.clone();
-                    writers.spawn_blocking(move || write_chunk(chunk, &to));
+                    let keeps = keeps.cloned();
+                    writers.spawn_blocking(move || write_chunk(chunk, &to, keeps));
                 }
                 else => return Ok::<(), RestoreError>(()),
             }
@@ -177,9 +187,10 @@ async fn copy(
 }
 
 /// Returns the stored size of the chunk. No two chunks have a key in common, so their order does not matter.
-fn write_chunk(chunk: Downloaded, to: &ReplicaStore) -> Result<u64, RestoreError> {
+fn write_chunk(chunk: Downloaded, to: &ReplicaStore, keeps: Option<RowFilter>) -> Result<u64, RestoreError> {
     let ((rows, bytes), prefix) = (chunk.decode()?, keys::rows_prefix(to.replica(), to.state().generation));
-    let ops = rows.into_iter().map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
+    let rows = rows.into_iter().filter(|(key, _)| keeps.as_ref().is_none_or(|keeps| keeps(key)));
+    let ops = rows.map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
     to.engine().write(Batch { ops }).map_err(unwritable)?;
     Ok(bytes)
 }
@@ -207,7 +218,7 @@ async fn build(
     backup: &Unlocked,
     route: &mut Route,
     base: Meta,
-    regroup: Option<Regroup<'_>>,
+    Changes { regroup, keeps }: Changes<'_>,
     draft: &Path,
     progress: Progress<'_>,
 ) -> Result<(ClusterId, NodeId), RestoreError> {
@@ -228,8 +239,9 @@ async fn build(
         done += bytes;
         progress(done, total);
     };
-    copy(store, backup, &replicas, &mut copied).await?;
-    route.replay(store, backup, &mut replicas, &|replayed, _| progress(done + replayed, total)).await?;
+    copy(store, backup, &replicas, keeps.as_ref(), &mut copied).await?;
+    let replayed = |bytes: u64, _: u64| progress(done + bytes, total);
+    route.replay_rows(store, backup, &mut replicas, keeps.as_ref(), &replayed).await?;
     let differed = |replica: &CopiedReplica| differed_from_wall_clock(&replica.store, route.point_ns).unwrap_or(false);
     if replicas.iter().any(differed) {
         let warning = "the cluster's time differed from the system clock at this point. Points have the cluster's \

@@ -1,13 +1,15 @@
 //! `commons restore --account`, which restores an account, or a part of one, into the running cluster.
 //!
-//! The whole backup is restored to a [scratch node](super::scratch), and the requested data is copied from there. Every
-//! check that does not need that node runs first. The cluster records the restore before its first write and after its
-//! last one, so an interrupted restore can be detected and finished even if this process was killed.
+//! The backup is restored to a [scratch node](super::scratch), except for the [pieces] of files that are not needed, and
+//! the requested data is copied from there. Every check that does not need that node runs first. The cluster records the
+//! restore before its first write and after its last one, so an interrupted restore can be detected and finished even if
+//! this process was killed.
 
 mod account;
 mod database;
 mod files;
 mod orphans;
+mod pieces;
 mod replies;
 mod table;
 
@@ -26,7 +28,9 @@ use clap::builder::NonEmptyStringValueParser;
 use client::Client;
 use node_server::accounts::api::Account;
 use node_server::accounts::restores::api::{RecordRestoreRequest, RestoresRequest};
+use node_server::recovery::restore::Changes;
 use node_server::recovery::survey;
+use pieces::Owned;
 use sdk::runtime::keys::{self, Parsed};
 use sdk::runtime::{TIMERS, value};
 use serde::Serialize;
@@ -63,7 +67,7 @@ pub struct Part {
     /// Suspend the users who were deleted or suspended since the point, so that they cannot sign in again
     #[arg(long, requires = "account", conflicts_with_all = ["data", "part"])]
     suspend_revived: bool,
-    /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
+    /// Where to put the temporary restored copy; it needs room for the cluster without the files that are not restored [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,
 }
@@ -233,6 +237,15 @@ impl Restorer<'_> {
         Ok(Report { account: earlier.account.clone(), name: name.into(), point, lines, ..Report::default() })
     }
 
+    fn owned_pieces(&self) -> Owned {
+        let (account, Part { table, database, files, installation, .. }) = (self.account.into(), self.asked);
+        match files.clone() {
+            Some(prefix) => Owned::Files { account, in_installation: installation.is_some(), prefix },
+            None if table.is_some() || database.is_some() => Owned::Nothing,
+            None => Owned::Account(account),
+        }
+    }
+
     /// Restores the backup to a scratch node. With `continues`, it takes the point of that interrupted restore, because
     /// a later point would hold what the restore has left.
     async fn open(
@@ -244,7 +257,8 @@ impl Restorer<'_> {
         // The scratch node must not write rows that this cluster would misread.
         scratch.format = scratch.format.min(self.lock.format);
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
-        let restored = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?;
+        let changes = Changes { regroup: None, keeps: Some(self.owned_pieces().filter()) };
+        let restored = fixed.as_ref().unwrap_or(self.origin).restore_with(&scratch.data(), changes).await?;
         let (point_ns, cluster) = (restored.point_ns, restored.manifest.cluster);
         let (mut counts, lapsed) = (BTreeMap::<(String, String), u64>::new(), point_ns + 1..=SystemEnv.wall_ns());
         if let Some(is_wanted) = expiring {
