@@ -167,7 +167,10 @@ impl Tracer {
     /// Records a span that a service has ended.
     pub(crate) fn record(&self, account: &Arc<str>, span: &Ended<'_>) {
         let mut record = Record::of(span, monotonic_now());
-        record.set(Field::Installation, wire::installation::split(account).map_or("", |(_, id)| id));
+        if let Some((_, id)) = wire::installation::split(account) {
+            record.set(Field::Installation, id);
+            record.set(Field::InstallationId, id);
+        }
         let rank = match (record.kind, record.code) {
             (Kind::Fetch, 500..) | (Kind::Message, 400..500) => Some(Rank::Refused),
             (_, 500..) => Some(Rank::Failed),

@@ -1,12 +1,12 @@
 //! One account's part of the request log.
 
 use super::minutes::Minute;
-use super::record::Record;
+use super::record::{Field, Record};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-const KEPT_FOR: Duration = Duration::from_secs(86_400);
+pub(super) const KEPT_FOR: Duration = Duration::from_secs(86_400);
 /// A trace that is marked again after this time is kept for another day.
 const RENEWED_AFTER: Duration = Duration::from_secs(60);
 const RECENT_MAX: usize = 32_768;
@@ -43,12 +43,25 @@ struct Kept {
     is_truncated: bool,
 }
 
+/// A copy of a kept trace, which can be converted without holding its account's lock.
+pub(super) struct Copied {
+    pub id: u128,
+    pub rank: Rank,
+    pub marked: Instant,
+    pub is_truncated: bool,
+    pub records: Vec<Record>,
+}
+
 #[derive(Default)]
 pub(super) struct Account {
     recent: VecDeque<Record>,
     kept: BTreeMap<u128, Kept>,
     /// The kept traces of each rank, by the time of their marks.
     ages: [BTreeSet<(Instant, u128)>; RECENT],
+    /// The kept traces that have changed since they were saved, by their rank and the time of their marks.
+    unsaved: BTreeSet<(Rank, Instant, u128)>,
+    /// The ids of the installations that have had records.
+    pub installations: BTreeSet<String>,
     pub minutes: VecDeque<Minute>,
     pub unannounced: Vec<([u8; 16], Rank)>,
     /// The memory in use, in the order of [`SHARES`].
@@ -64,8 +77,19 @@ impl Account {
         if self.recent.len() == RECENT_MAX {
             self.evict_from(RECENT);
         }
+        if let Some(kept) = self.kept.get(&record.id()) {
+            self.unsaved.insert((kept.rank, kept.marked, record.id()));
+        }
+        self.note_installation(&record);
         self.bytes[RECENT] += record.bytes();
         self.recent.push_back(record);
+    }
+
+    fn note_installation(&mut self, record: &Record) {
+        let id = record.get(Field::InstallationId);
+        if !id.is_empty() && !self.installations.contains(id) {
+            self.installations.insert(id.into());
+        }
     }
 
     pub fn count(&mut self, minute: i64, record: &Record) {
@@ -89,12 +113,17 @@ impl Account {
         }
         let kept = match self.remove(id) {
             Some(old) => Kept { rank: rank.max(old.rank), marked: now, ..old },
-            None => Kept { rank, marked: now, records: Vec::new(), bytes: TRACE_OVERHEAD, is_truncated: false },
+            None => Kept::new(rank, now),
         };
-        self.bytes[kept.rank as usize] += kept.bytes;
-        self.ages[kept.rank as usize].insert((now, id));
-        self.kept.insert(id, kept);
+        self.unsaved.insert((kept.rank, now, id));
+        self.insert(id, kept);
         true
+    }
+
+    fn insert(&mut self, id: u128, kept: Kept) {
+        self.bytes[kept.rank as usize] += kept.bytes;
+        self.ages[kept.rank as usize].insert((kept.marked, id));
+        self.kept.insert(id, kept);
     }
 
     pub fn announce(&mut self, id: u128, rank: Rank) {
@@ -106,6 +135,7 @@ impl Account {
     fn remove(&mut self, id: u128) -> Option<Kept> {
         let kept = self.kept.remove(&id)?;
         self.ages[kept.rank as usize].remove(&(kept.marked, id));
+        self.unsaved.remove(&(kept.rank, kept.marked, id));
         self.bytes[kept.rank as usize] -= kept.bytes;
         Some(kept)
     }
@@ -175,8 +205,12 @@ impl Account {
 
     /// See [`super::RequestLog::trace`].
     pub fn trace(&self, id: u128) -> (Vec<Record>, bool) {
+        self.with_recent(id, self.recent.iter().filter(|record| record.id() == id))
+    }
+
+    /// Like [`Account::trace`], given the trace's recent records.
+    fn with_recent<'a>(&'a self, id: u128, recent: impl IntoIterator<Item = &'a Record>) -> (Vec<Record>, bool) {
         let kept = self.kept.get(&id);
-        let recent = self.recent.iter().filter(|record| record.id() == id);
         let mut found: Vec<&Record> = kept.into_iter().flat_map(|kept| &kept.records).chain(recent).collect();
         found.sort_by_key(|record| (record.code < 500, !record.is_essential()));
         let mut bytes = 0;
@@ -188,9 +222,72 @@ impl Account {
         let is_truncated = records.len() < found.len() || kept.is_some_and(|kept| kept.is_truncated);
         (records, is_truncated)
     }
+
+    pub fn has_unsaved(&self) -> bool {
+        !self.unsaved.is_empty()
+    }
+
+    /// See [`super::RequestLog::take_unsaved`].
+    pub fn take_unsaved(&mut self, limit: usize) -> Vec<u128> {
+        std::iter::from_fn(|| self.unsaved.pop_last()).take(limit).map(|(_, _, id)| id).collect()
+    }
+
+    /// See [`super::RequestLog::take_all`].
+    pub fn take_all(&mut self) -> Vec<u128> {
+        self.unsaved.clear();
+        self.ages.iter().flatten().rev().map(|(_, id)| *id).collect()
+    }
+
+    /// Copies those of the traces that are still kept, with one pass over the recent records.
+    pub fn copy(&self, ids: &[u128]) -> Vec<Copied> {
+        let mut recent: BTreeMap<u128, Vec<&Record>> = ids.iter().map(|id| (*id, Vec::new())).collect();
+        for record in &self.recent {
+            if let Some(found) = recent.get_mut(&record.id()) {
+                found.push(record);
+            }
+        }
+        let copy = |&id: &u128| {
+            let &Kept { rank, marked, .. } = self.kept.get(&id)?;
+            let (records, is_truncated) = self.with_recent(id, recent.remove(&id)?);
+            Some(Copied { id, rank, marked, is_truncated, records })
+        };
+        ids.iter().filter_map(copy).collect()
+    }
+
+    /// Adds the part of a trace that an earlier process has recorded.
+    pub fn restore(&mut self, trace: Copied) {
+        let mut kept = Kept::new(trace.rank, trace.marked);
+        // The trace has continued in this process.
+        if let Some(later) = self.remove(trace.id) {
+            kept = Kept { rank: later.rank.max(trace.rank), ..later };
+        }
+        kept.is_truncated |= trace.is_truncated;
+        if kept.marked != trace.marked {
+            self.unsaved.insert((kept.rank, kept.marked, trace.id));
+        }
+        for record in trace.records {
+            self.note_installation(&record);
+            kept.push(record);
+        }
+        self.insert(trace.id, kept);
+    }
+
+    pub fn forget(&mut self, is_erased: impl Fn(&Record) -> bool) {
+        self.recent.retain(|record| !is_erased(record));
+        self.bytes[RECENT] = self.recent.iter().map(Record::bytes).sum();
+        for kept in self.kept.values_mut() {
+            let freed: usize = kept.records.extract_if(.., |record| is_erased(record)).map(|gone| gone.bytes()).sum();
+            kept.bytes -= freed;
+            self.bytes[kept.rank as usize] -= freed;
+        }
+    }
 }
 
 impl Kept {
+    fn new(rank: Rank, marked: Instant) -> Kept {
+        Kept { rank, marked, records: Vec::new(), bytes: TRACE_OVERHEAD, is_truncated: false }
+    }
+
     fn push(&mut self, record: Record) {
         if self.bytes >= TRACE_BYTES_MAX && !record.is_essential() {
             self.is_truncated = true;

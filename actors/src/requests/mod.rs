@@ -6,11 +6,15 @@
 //! known, and on other nodes.
 //!
 //! All accounts share one budget. When it is used up, the account that uses the most loses its oldest records.
+//!
+//! The log tracks which kept traces have changed, so that a node can save them and restore them after a restart. It does
+//! no I/O itself.
 
 mod account;
 mod minutes;
 mod record;
 mod redaction;
+mod saved;
 #[cfg(test)]
 mod tests;
 
@@ -18,9 +22,11 @@ pub use account::Rank;
 pub use minutes::Minute;
 pub use record::{Field, Record};
 pub use redaction::redact;
+pub use saved::{Clocks, SavedTrace};
 
 use account::Account;
-use std::collections::{BTreeMap, BinaryHeap};
+use saved::Names;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Instant;
@@ -39,14 +45,15 @@ pub struct RequestLog {
     bytes: AtomicUsize,
     budget_bytes: usize,
     trimming: Mutex<()>,
+    names: Mutex<Names>,
     /// Notified when there are marks to announce.
     pub marked: Notify,
 }
 
 impl RequestLog {
     pub fn new(budget_bytes: usize) -> RequestLog {
-        let (accounts, bytes, trimming, marked) = Default::default();
-        RequestLog { accounts, bytes, budget_bytes, trimming, marked }
+        let (accounts, bytes, trimming, names, marked) = Default::default();
+        RequestLog { accounts, bytes, budget_bytes, trimming, names, marked }
     }
 
     /// Adds a record. With a `rank` its trace is marked, and with a `minute` it is counted as a request.
@@ -107,6 +114,61 @@ impl RequestLog {
 
     pub fn account_names(&self) -> Vec<Arc<str>> {
         self.accounts().keys().cloned().collect()
+    }
+
+    /// Returns whether [`RequestLog::take_unsaved`] would return anything.
+    pub fn has_unsaved(&self, account: &str) -> bool {
+        self.read(account, Account::has_unsaved)
+    }
+
+    /// Returns the ids of up to `limit` kept traces that have changed, which then count as saved. The highest rank comes
+    /// first, and within it the newest trace.
+    pub fn take_unsaved(&self, account: &str, limit: usize) -> Vec<u128> {
+        self.accounts().get(account).map(|account| lock(account).take_unsaved(limit)).unwrap_or_default()
+    }
+
+    /// Like [`RequestLog::take_unsaved`], for all kept traces.
+    pub fn take_all(&self, account: &str) -> Vec<u128> {
+        self.accounts().get(account).map(|account| lock(account).take_all()).unwrap_or_default()
+    }
+
+    /// Returns those of the traces that are still kept and have records on this node, in the order of `ids`.
+    pub fn export(&self, account: &str, ids: &[u128], clocks: Clocks) -> Vec<SavedTrace> {
+        let copies = self.read(account, |account| account.copy(ids)).into_iter();
+        copies.filter(|copy| !copy.records.is_empty()).map(|copy| SavedTrace::of(copy, clocks)).collect()
+    }
+
+    /// Adds a trace that an earlier process has exported, unless it has expired.
+    pub fn restore(&self, account: &str, trace: SavedTrace, clocks: Clocks) {
+        let restored = trace.restored(clocks, &mut self.names.lock().unwrap_or_else(PoisonError::into_inner));
+        if let Some(trace) = restored {
+            self.change(account, |account| account.restore(trace));
+        }
+    }
+
+    /// Returns the ids of the installations of which an account may have records.
+    pub fn installations(&self, account: &str) -> BTreeSet<String> {
+        self.read(account, |account| account.installations.clone())
+    }
+
+    /// Drops the records of the installations with these ids.
+    pub fn forget_installations(&self, account: &str, ids: &BTreeSet<String>) {
+        self.change(account, |account| {
+            account.forget(|record| ids.contains(record.get(Field::InstallationId)));
+            account.installations.retain(|id| !ids.contains(id));
+        });
+    }
+
+    /// Drops the records of an account that began before `end`.
+    pub fn forget_before(&self, account: &str, end: Instant) {
+        self.change(account, |account| account.forget(|record| record.began < end));
+    }
+
+    /// Drops everything of an account.
+    pub fn forget_account(&self, account: &str) {
+        if let Some(account) = self.accounts.write().unwrap_or_else(PoisonError::into_inner).remove(account) {
+            self.bytes.fetch_sub(lock(&account).bytes(), Relaxed);
+        }
     }
 
     /// Drops what is more than a day old.

@@ -1,6 +1,7 @@
 //! One span of the request log. A usual record needs no allocation.
 
 use sdk::trace::{Ended, Kind, Trace, is_on};
+use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
@@ -12,8 +13,8 @@ const LOGS_BYTES_MAX: usize = 16 << 10;
 /// What a log line takes in addition to its text.
 const LINE_OVERHEAD: usize = 80;
 
-/// A text of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A text of a record. The names of the variants are stored in saved traces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Field {
     Reason,
     Token,
@@ -28,6 +29,25 @@ pub enum Field {
     Rule,
     /// The installation in which the work was done: its name, or its id where the name is not known.
     Installation,
+    /// The id of that installation, by which the record is erased with it.
+    InstallationId,
+}
+
+impl Field {
+    pub(super) const ALL: [Field; 12] = [
+        Field::Reason,
+        Field::Token,
+        Field::User,
+        Field::Target,
+        Field::Name,
+        Field::Key,
+        Field::Method,
+        Field::Path,
+        Field::Table,
+        Field::Rule,
+        Field::Installation,
+        Field::InstallationId,
+    ];
 }
 
 /// A finished request, or a part of the work that it caused.
@@ -158,16 +178,7 @@ impl Record {
     }
 
     pub fn kind_name(&self) -> &'static str {
-        match self.kind {
-            Kind::Request => "request",
-            Kind::Call => "call",
-            Kind::Fetch => "fetch",
-            Kind::Message => "message",
-            Kind::Event => "event",
-            Kind::Workflow => "workflow", // tidy: service because this names a kind of span
-            Kind::Step => "step",
-            _ => "code",
-        }
+        kind_name(self.kind)
     }
 
     /// Returns the details that operators and collectors see. They include no user, key or log line.
@@ -192,6 +203,19 @@ impl Record {
     pub(super) fn bytes(&self) -> usize {
         let logs: usize = self.logs.iter().map(|(_, text)| LINE_OVERHEAD + text.len()).sum();
         size_of::<Record>() + self.spilled.len() + logs
+    }
+}
+
+pub(super) fn kind_name(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Request => "request",
+        Kind::Call => "call",
+        Kind::Fetch => "fetch",
+        Kind::Message => "message",
+        Kind::Event => "event",
+        Kind::Workflow => "workflow", // tidy: service because this names a kind of span
+        Kind::Step => "step",
+        _ => "code",
     }
 }
 

@@ -79,11 +79,12 @@ macro_rules! table {
 
 table! { |node, call, restore_steps|
     OutcomeRequest, JobsRequest, TimersRequest, OutboxRequest, TreeRequest,
-    StoredRequest, EraseRequest[whole], ExportRequest[first_export], ImportRequest[first_import],
+    StoredRequest, ExportRequest[first_export], ImportRequest[first_import],
     ExportRepliesRequest[first_replies], ForgetRepliesRequest, ImportTimersRequest,
     ParkedRequest, RetryParkedRequest[whole], DropParkedRequest[whole],
     LossesRequest, AcknowledgeLossesRequest[whole]
         => node.router.call(call).await;
+    EraseRequest[whole] => crate::accounts::erasures::erase(&node.router, call).await;
     BeginBackupRequest[whole], ReadBackupRequest, EndBackupRequest, ResumeRequest[whole],
     FailBackupRequest, ConfirmBackupsRequest[whole], ReadBackupBatchRequest
         => node.backups.answer(&call).await.map(Answer::Reply);

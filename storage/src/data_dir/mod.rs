@@ -6,7 +6,7 @@
 //! | `lock` | a lock that is held while a process uses the directory |
 //! | `log/`, `state/` | the files of the two engines |
 //! | `ballast` | disk space reserved for deletes on a full disk; not read here |
-//! | `pid`, `address`, `token`, `secret`, `meta` | files of the `node` crate; not read here |
+//! | `pid`, `address`, `token`, `secret`, `meta`, `requests` | files of the `node` crate; not read here |
 //! | `recovered.new/`, `recovered/`, `before-recovery-N/` | the stages of replacing the node by a recovered one |
 //!
 //! The directory's *format* ([`wire::format`]) covers everything in it, including both engines. It is raised before
@@ -38,7 +38,7 @@ const LOCK: &str = "lock";
 const LOG: &str = "log";
 const STATE: &str = "state";
 /// The entries that a directory may contain before it has an identity.
-const BEFORE_IDENTITY: [&str; 16] = [
+const BEFORE_IDENTITY: [&str; 18] = [
     LOCK,
     LOG,
     STATE,
@@ -54,6 +54,8 @@ const BEFORE_IDENTITY: [&str; 16] = [
     "ballast",
     "starts",
     "starts.new",
+    "requests",
+    "requests.new",
     "lost+found",
 ];
 

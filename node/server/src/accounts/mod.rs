@@ -12,6 +12,7 @@ mod budgets;
 mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
+pub(crate) mod erasures;
 pub(crate) mod guest;
 pub mod installations;
 pub(crate) mod interceptor;

@@ -52,7 +52,7 @@ pub fn service() -> Service {
         .query(snapshot_v2)
         .command(measured);
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
-    let service = super::certificates::declare(service);
+    let service = super::erasures::declare(super::certificates::declare(service));
     service_support_data::store::declare(super::restores::declare(service))
 }
 

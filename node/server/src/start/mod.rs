@@ -34,7 +34,7 @@ use crate::error::StartError;
 use crate::ingress::{IngressState, http, rpc};
 use crate::recovery::damage;
 use crate::shutdown::Stop;
-use crate::telemetry::Observer;
+use crate::telemetry::{Observer, RequestFile};
 use crate::{accounts, disk};
 use budget::Budget;
 use cluster::gossip::Gossip;
@@ -164,12 +164,14 @@ async fn stages(
     let comparisons = serve::start_comparisons(&node, &options);
     let gauges = serve::gauges(&node, budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
+    let request_file = RequestFile::start(&node, &config.data);
     let (ingress, readiness) = serve::ingress_state(&config, options, &node, observer, &services, &token);
     node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress, node.resources.get())));
     address::publish(&config.data, config.listen);
     let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
     address::withdraw(&config.data);
     drop((scrubber, comparisons, domain_tasks));
+    request_file.close().await;
     close(node).await;
     // The directory stays locked until the engines are closed.
     drop(folder);

@@ -183,7 +183,10 @@ impl Calls {
         record.runs_package = endpoint.has(Property::RunsPackage);
         record.set(Field::Token, token);
         record.set(Field::User, user.as_ref().map_or("", |user| user.id.as_str()));
-        record.set(Field::Installation, caller.route().target().map_or("", |installed| installed.name.as_str()));
+        if let Some(installed) = caller.route().target() {
+            record.set(Field::Installation, &installed.name);
+            record.set(Field::InstallationId, &installed.id);
+        }
         record
     }
 

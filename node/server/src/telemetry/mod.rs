@@ -1,7 +1,8 @@
 //! Telemetry: metrics, traces, slow calls and log lines.
 //!
-//! Each node keeps its own telemetry in bounded memory, and loses it when it stops. The node that receives a query
-//! collects the data from the other nodes. That needs no quorum, so a failing cluster can still be inspected.
+//! Each node keeps its own telemetry in bounded memory. When it stops, it loses all but the requests that
+//! `request_file` has saved. The node that receives a query collects the data from the other nodes. That needs no
+//! quorum, so a failing cluster can still be inspected.
 
 pub mod api;
 mod calls;
@@ -16,6 +17,7 @@ mod process;
 mod providers;
 mod recent;
 mod refusal;
+mod request_file;
 mod spans;
 
 pub use calls::Calls;
@@ -23,6 +25,7 @@ pub(crate) use calls::Observed;
 pub(crate) use certificates::CertificateCheck;
 pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
+pub(crate) use request_file::RequestFile;
 
 use crate::accounts::api::RecentCallsRequest;
 use crate::assembly::Assembled;

@@ -19,6 +19,7 @@ mod platform;
 mod request_log;
 mod requests;
 mod retries;
+mod saved_requests;
 mod slow_steps;
 mod streams;
 mod transactions;
