@@ -29,12 +29,23 @@ impl Directory {
         path: &str,
         work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Error> {
-        let (path, failed) =
-            (self.root.join(path), |path: &Path, why| format!("cannot {verb} {}: {why}", path.display()));
+        let path = self.root.join(path);
         let relative = path.clone();
         let done = tokio::task::spawn_blocking(move || work(&std::path::absolute(relative)?)).await;
-        done.unwrap_or_else(|panic| Err(io::Error::other(panic))).map_err(|why| Error::Store(failed(&path, why)))
+        done.unwrap_or_else(|panic| Err(io::Error::other(panic)))
+            .map_err(|why| Error::Store(failure(verb, &path, &why)))
     }
+}
+
+fn failure(verb: &str, path: &Path, why: &io::Error) -> String {
+    let remedy = match why.kind() {
+        ErrorKind::ReadOnlyFilesystem => {
+            ". Under systemd a node may write only its data directory: add ReadWritePaths= with the backup directory \
+             (systemctl edit commons), and restart the node"
+        }
+        _ => "",
+    };
+    format!("cannot {verb} {}: {why}{remedy}", path.display())
 }
 
 #[async_trait::async_trait]
@@ -135,5 +146,20 @@ fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 impl fmt::Display for Directory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.root.display().fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_error_of_a_read_only_directory_names_the_setting_of_systemd() {
+        let store = Directory::new("/mnt/backups");
+        for (kind, is_named) in [(ErrorKind::ReadOnlyFilesystem, true), (ErrorKind::StorageFull, false)] {
+            let error = store.run("write", "a", move |_| Err::<(), _>(kind.into())).await.unwrap_err().to_string();
+            assert!(error.contains("cannot write /mnt/backups/a"), "{error}");
+            assert_eq!(error.contains("ReadWritePaths="), is_named, "{error}");
+        }
     }
 }
