@@ -121,6 +121,7 @@ async fn impossible_operations_are_rejected_with_a_reason_and_doctor_reports_a_d
     wait_for_moves(&cluster).await?;
     let healthy = run_cli(&cluster.nodes[0], "doctor")?;
     ensure!(healthy.code == Some(0) && healthy.out.contains("no problems found"), "{healthy:?}");
+    ensure!(healthy.out.contains("the cluster has no backup yet"), "{healthy:?}");
 
     cluster.nodes[2].kill()?;
     let reported = wait::until("`commons doctor` to report the dead node", TIMEOUT, || async {

@@ -142,7 +142,8 @@ fn going_on(told: &DutyResponse) -> String {
 /// `commons doctor`.
 pub async fn doctor(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let client = target.connect().await?;
-    let (told, drill) = futures::join!(ask(&client, &DoctorRequest {}), crate::backups::last_drill(&client));
+    let (told, drill, lacks_backup) =
+        futures::join!(ask(&client, &DoctorRequest {}), crate::backups::last_drill(&client), lacks_backup(&client));
     let (DoctorResponse { findings }, (about_drill, drill)) = (told?, drill.unzip());
     let errors = findings.iter().filter(|one| one.severity == "error").count();
     show(format, &serde_json::json!({ "findings": findings, "drill": drill }), |_| {
@@ -150,12 +151,24 @@ pub async fn doctor(target: &ConnectArgs, format: Format) -> Result<(), Failure>
             .iter()
             .map(|one| format!("{}: {}\n  fix: {}", by_severity(&one.severity, &one.severity), one.what, one.mend));
         let healthy = findings.is_empty().then(|| "no problems found".to_string());
-        lines.chain(healthy).chain(about_drill).collect::<Vec<_>>().join("\n")
+        // This is not a finding, because scripts wait for a new cluster to have none. It becomes one after an hour.
+        let is_advised = findings.iter().any(|one| one.mend.contains("commons backup create"));
+        let about_backup = (lacks_backup && !is_advised).then(|| NO_BACKUP.to_string());
+        lines.chain(healthy).chain(about_backup).chain(about_drill).collect::<Vec<_>>().join("\n")
     })?;
     match errors {
         0 => Ok(()),
         errors => Err(Failure::Run(format!("found {errors} {}", if errors == 1 { "error" } else { "errors" }))),
     }
+}
+
+const NO_BACKUP: &str = "the cluster has no backup yet; make one with `commons backup create --to DIR`, or set a \
+                         schedule with `commons config set backup.to`";
+
+/// Returns whether the node's status shows no backup. It is false if the node does not answer.
+async fn lacks_backup(client: &Client) -> bool {
+    let status = client.call_json("_", "Status", &serde_json::json!({})).await;
+    status.is_ok_and(|status| status.get("last_backup").is_some_and(serde_json::Value::is_null))
 }
 
 /// Makes a call, and shows a spinner if it takes a while.
