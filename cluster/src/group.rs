@@ -31,8 +31,8 @@ pub struct LogSlice {
     pub entries: Vec<(Term, Bytes)>,
     /// The last applied index. Entries after it might not be committed yet.
     pub applied: Index,
-    /// The memory that [`Group::hold_log`] costs on this replica.
-    pub held_bytes: usize,
+    /// How much of the node's budget for held entries [`Group::hold_log`] uses, in all of its groups.
+    pub unarchived_percent: u8,
 }
 
 pub type LogDone = Box<dyn FnOnce(Option<LogSlice>) + Send>;

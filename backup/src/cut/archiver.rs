@@ -1,8 +1,8 @@
 //! Archives the log (P32). One loop takes restore points, and another stores the entries between them.
 //!
-//! Writes never wait for the store. While it is slow or down, the points queue up and the replicas retain their
-//! entries. If the replicas have to drop entries, the current chain (an unbroken series of archived entries) ends. A
-//! new chain begins at once, and the archiver reports that it needs a new backup as its base.
+//! While the store is slow or down, the points queue up and the replicas retain their entries. They slow down large
+//! writes before their memory for that runs out. If they have to drop entries, the current chain (an unbroken series of
+//! archived entries) ends. A new chain begins at once, and the archiver reports that it needs a new backup as its base.
 
 use super::holder::lock;
 use super::points::{EntriesRequest, Point};
@@ -35,10 +35,6 @@ const RETRY_WAIT: Duration = Duration::from_secs(5);
 const QUEUE_MAX: usize = 360;
 /// An archive file ends when its entries reach this size.
 const PART_BYTES: usize = 8 << 20;
-/// A restore point is taken early when this node retains this many bytes of log for the archive. That is checked once
-/// per [`TICK`].
-const EARLY_BYTES: usize = 32 << 20;
-const TICK: Duration = Duration::from_secs(1);
 /// An idle cluster stores a restore point this often, to show that archiving still works.
 const IDLE_NS: i64 = 60_000 * MS;
 
@@ -189,13 +185,13 @@ impl Archiver {
                     pause_max = PAUSE_MIN.max(pause_max / 2);
                     let _ = points.try_send(point);
                     begun.take().into_iter().for_each(|begun| begun());
-                    while Instant::now() < due {
-                        // tidy: sleep because restore points are taken at fixed intervals
-                        tokio::time::sleep_until(due.min(Instant::now() + TICK)).await;
-                        if points.capacity() == QUEUE_MAX && self.agent.held_bytes().await > EARLY_BYTES {
-                            break;
-                        }
-                    }
+                    let take_early = || {
+                        // Writes wait for the archive only while it keeps renewing its holds.
+                        self.publish(|_| ());
+                        // Another point frees nothing while one is still queued.
+                        points.capacity() == QUEUE_MAX
+                    };
+                    self.agent.wait_for_point(due, take_early).await;
                 }
                 Err(error) => {
                     lock(&self.state).report.problem = Some(format!("no restore point can be taken: {}", error.detail));

@@ -17,6 +17,7 @@ mod archiver;
 mod coordinator;
 mod gate;
 mod holder;
+mod pace;
 mod points;
 mod reader;
 mod released_text;
@@ -149,6 +150,9 @@ pub(crate) enum PeerRequest {
     CheckArchive,
     /// Format 6 introduced this request.
     ReadBatch(ReadBackupBatchRequest),
+    /// Returns the percentage of the node's budget for held entries that the archive uses. Format 7 introduced this
+    /// request.
+    Unarchived,
 }
 
 /// A change to what the cluster's metadata records about backups. Applying it twice is safe.
@@ -222,6 +226,7 @@ impl Agent {
             }
             PeerRequest::CheckArchive => encode(&self.check_own_archive().await?),
             PeerRequest::ReadBatch(request) => encode(&self.read_chunks(&request).await?),
+            PeerRequest::Unarchived => encode(&self.unarchived_percent().await),
         };
         reply.map(Bytes::from)
     }

@@ -8,7 +8,7 @@ use crate::archive::layout::{MS, Position, pack};
 use cluster::entry::Entry;
 use cluster::group::{Group, LogSlice};
 use cluster::runtime::rebuild_count;
-use futures::future::{join_all, try_join_all};
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -90,16 +90,10 @@ impl Agent {
         Ok(())
     }
 
-    async fn read_log(&self, group: GroupId, indexes: RangeInclusive<u64>) -> Option<LogSlice> {
+    pub(super) async fn read_log(&self, group: GroupId, indexes: RangeInclusive<u64>) -> Option<LogSlice> {
         let (done, read) = oneshot::channel();
         self.parts.groups.get(&group)?.0.read_log(indexes, Box::new(move |slice| drop(done.send(slice))));
         read.await.ok()?
-    }
-
-    /// Returns the memory that this node's replicas use for entries that are not archived yet.
-    pub(super) async fn held_bytes(&self) -> usize {
-        let reads: Vec<_> = self.parts.groups.keys().map(|group| self.read_log(*group, 0..=0)).collect();
-        join_all(reads).await.into_iter().flatten().map(|slice| slice.held_bytes).sum()
     }
 
     /// Returns the requested entries from this node's replica, or `None` if that replica will never have them.
@@ -131,22 +125,24 @@ impl Agent {
     }
 
     /// Requests entries from the group's replicas, one after another. This node is asked first, and then `source`,
-    /// which is updated to the last other node that answered. `None` means that the entries are lost.
+    /// which is updated to the last other node that answered. `None` means that the entries are lost. One replica that
+    /// has taken a snapshot does not prove that, so at least half of the replicas must say so.
     pub(super) async fn fetch(&self, request: EntriesRequest, source: &mut NodeId) -> Result<Option<Entries>, Error> {
         let mut nodes: Vec<_> = self.meta().topology.of(request.group).map(|placed| placed.node).collect();
         nodes.sort_by_key(|node| (*node != self.parts.me, *node != *source));
-        let mut failure = Err(NO_CUT.refuse(format!("group {} has no replica", request.group.0)));
-        for node in nodes {
+        let mut failure = NO_CUT.refuse(format!("group {} has no replica", request.group.0));
+        let mut lacking = 0;
+        for node in nodes.iter().copied() {
             match self.ask(node, PeerRequest::Entries(request.clone()), Instant::now() + FETCH_TIMEOUT).await {
                 Ok(Some(entries)) => {
                     *source = if node == self.parts.me { *source } else { node };
                     return Ok(Some(entries));
                 }
-                Ok(None) => failure = Ok(None),
-                Err(error) => failure = failure.map_err(|_| error),
+                Ok(None) => lacking += 1,
+                Err(error) => failure = error,
             }
         }
-        failure
+        if lacking > 0 && 2 * lacking >= nodes.len() { Ok(None) } else { Err(failure) }
     }
 
     /// Implements the deliberate bug `StopByClock`: each group ends at its last entry that is dated before the point.

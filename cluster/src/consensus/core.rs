@@ -4,10 +4,10 @@
 use super::archive;
 use super::commits::Commits;
 use super::effect::{Effect, Outcome, Sync};
-use super::in_progress::ArchiveHold;
 use super::input::{BatchId, Input, Ticket};
 use super::mutants::Mutant;
 use super::replica::Replica;
+use super::retention;
 use super::role::Role;
 use super::seed::{Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
@@ -57,6 +57,10 @@ pub struct Core {
     active_until: Option<Duration>,
     /// The lease has ended. No replica leads, campaigns or handles messages.
     suspended: bool,
+    /// Held entries are on disk too, so none are held for voters while space is low.
+    is_disk_low: bool,
+    /// How much of the budget for holds was used for the archive at the last tick.
+    unarchived_percent: u8,
 }
 
 impl ReplicaEntry {
@@ -85,6 +89,8 @@ impl Core {
             rolled_back: None,
             active_until: None,
             suspended: false,
+            is_disk_low: false,
+            unarchived_percent: 0,
         };
         for seed in seeds {
             core.insert_replica(&seed, now)?;
@@ -95,6 +101,11 @@ impl Core {
     /// Deletes the log of a replica whose rows have already been destroyed.
     pub fn forget(&mut self, replica: ReplicaId) {
         self.destroyed.push(replica);
+    }
+
+    /// Tells the core whether the node's disk is short of space.
+    pub fn set_disk_low(&mut self, is_low: bool) {
+        self.is_disk_low = is_low;
     }
 
     /// Handles a batch of inputs, and adds the resulting effects to `out`. The caller must read `now` after it has
@@ -164,6 +175,7 @@ impl Core {
                 conf: Default::default(),
                 installing: false,
                 log_bytes: 0,
+                held_bytes: 0,
                 pressure: 0,
                 peers: Vec::new(),
             }),
@@ -178,7 +190,8 @@ impl Core {
 
     /// Reads entries for the log archive. It returns `None` while a snapshot is being installed.
     pub fn read_log(&self, group: GroupId, indexes: RangeInclusive<u64>) -> Option<LogSlice> {
-        Some(self.live(group).filter(|live| !live.installing())?.read_log(indexes, &self.settings))
+        let live = self.live(group).filter(|live| !live.installing())?;
+        Some(live.read_log(indexes, self.unarchived_percent, &self.settings))
     }
 
     /// Suspends all replicas if the node's lease has ended, and resumes them if it was renewed.
@@ -255,7 +268,9 @@ impl Core {
                 }
             }
             Input::Propose { group, ticket, entry, term } => match self.touch(group) {
-                Some(replica) => replica.queued_proposals.push((ticket, term, entry)),
+                Some(replica) => {
+                    replica.queued_proposals.extend(replica.delayed.admit((ticket, term, entry), now, &settings))
+                }
                 None => answer_not_leader(ticket, out),
             },
             Input::Read { group, ticket } => match self.touch(group) {
@@ -315,7 +330,7 @@ impl Core {
             }
             Input::HoldLog { group, after } => {
                 if let Some(replica) = self.touch(group) {
-                    replica.archive_hold = Some(ArchiveHold::new(after, now));
+                    replica.archive_hold.renew(after, now);
                 }
             }
             Input::Open(seed) => self.open_replica(&seed, now),
@@ -334,14 +349,18 @@ impl Core {
         for (group, slot) in &mut self.groups {
             if let ReplicaEntry::Live(replica) = slot {
                 replica.expire(now, &self.settings, out);
-                replica.expire_archive_hold(now);
+                replica.update_holds(now, self.settings.keeps_log_for_voters && !self.is_disk_low);
+                replica.recent_commit.record(replica.node.raft.raft_log.committed, now);
                 if !self.suspended {
                     replica.tick(&self.settings);
                 }
                 self.touched.insert(*group);
             }
         }
-        archive::limit_holds(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings);
+        let mut replicas: Vec<_> = self.groups.values_mut().filter_map(ReplicaEntry::live_mut).collect();
+        retention::limit(&mut replicas, now, &self.settings);
+        self.unarchived_percent = archive::unarchived_percent(&replicas, &self.settings);
+        replicas.into_iter().for_each(|replica| replica.release_delayed(now, &self.settings));
         windows::limit_slack(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings, out);
         if now >= self.limit_windows_from {
             windows::limit(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings, out);

@@ -1,34 +1,10 @@
-//! What a replica remembers about operations that take several turns. The modules `archive`, `failover`, `shrink` and
-//! `install` carry them out.
+//! What a replica remembers about operations that take several turns. The modules `failover`, `shrink` and `install`
+//! carry them out.
 
 use super::input::{BatchId, Change, Generation, Ticket};
-use super::settings::Settings;
 use std::time::Duration;
 use storage::log::Start;
-use wire::ids::{Index, ReplicaId};
-
-/// How long a hold lasts. This is long enough for another node to take over the archiving.
-const HOLD_MAX: Duration = Duration::from_secs(120);
-
-/// The entries after `after` are not purged before `until`.
-#[derive(Clone, Copy)]
-pub(super) struct ArchiveHold {
-    pub(super) after: u64,
-    pub(super) until: Duration,
-}
-
-impl ArchiveHold {
-    pub(super) fn new(after: Index, now: Duration) -> ArchiveHold {
-        ArchiveHold { after: after.0, until: now + HOLD_MAX }
-    }
-
-    /// Returns a temporary hold for a replica that opens with an unusually long log, because the archive may have been
-    /// retaining that log before the restart.
-    pub(super) fn at_start(log_bytes: usize, now: Duration, settings: &Settings) -> Option<ArchiveHold> {
-        let is_held = log_bytes > settings.window_bytes_max && !settings.archive_start_hold.is_zero();
-        is_held.then(|| ArchiveHold { after: 0, until: now + settings.archive_start_hold })
-    }
-}
+use wire::ids::ReplicaId;
 
 /// The state of a replica's early campaigns, which are elections that do not wait for the election timeout.
 #[derive(Default)]

@@ -22,7 +22,10 @@ pub(super) struct Memory {
     /// The position before the first entry. raft-rs may ask for its term at any time (Raft §1, `Storage`).
     cut: Start,
     entries: VecDeque<pb::Entry>,
-    bytes: usize,
+    /// For each entry, the memory of all entries before it, including those that were purged since the replica opened.
+    offsets: VecDeque<usize>,
+    /// The offset that the next entry will get.
+    end: usize,
     /// raft-rs reads this once, when the replica opens.
     initial: RaftState,
     /// The snapshot to return when raft-rs asks for one. It is in a `RefCell` because raft-rs asks through `&self`.
@@ -35,13 +38,37 @@ fn cost(entry: &pb::Entry) -> usize {
 
 impl Memory {
     pub(super) fn new(cut: Start, entries: Vec<pb::Entry>, hard_state: pb::HardState, conf: &Conf) -> Memory {
-        let bytes = entries.iter().map(cost).sum();
         let initial = RaftState::new(hard_state, conf_to_raft(conf));
-        Memory { cut, entries: entries.into(), bytes, initial, snapshot_cache: RefCell::default() }
+        let (offsets, snapshot_cache) = (VecDeque::new(), RefCell::default());
+        let mut memory = Memory { cut, entries: VecDeque::new(), offsets, end: 0, initial, snapshot_cache };
+        entries.into_iter().for_each(|entry| memory.push(entry));
+        memory
+    }
+
+    fn push(&mut self, entry: pb::Entry) {
+        self.offsets.push_back(self.end);
+        self.end += cost(&entry);
+        self.entries.push_back(entry);
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes_after(0)
+    }
+
+    /// Returns the memory of the entries after `index`.
+    pub(super) fn bytes_after(&self, index: u64) -> usize {
+        let position = index.saturating_sub(self.start()) as usize;
+        self.offsets.get(position).map_or(0, |offset| self.end - offset)
+    }
+
+    /// Returns the earliest index after which the entries use at most `bytes`.
+    pub(super) fn index_before_last(&self, bytes: usize) -> u64 {
+        self.start() + self.offsets.partition_point(|offset| self.end - offset > bytes) as u64
+    }
+
+    /// Returns the index before the first entry.
+    pub(super) fn start(&self) -> u64 {
+        self.cut.index.0
     }
 
     pub(super) fn last(&self) -> u64 {
@@ -62,24 +89,24 @@ impl Memory {
             self.cut.index.0
         );
         assert!(first.index <= self.last() + 1, "entry {} leaves a gap after {}", first.index, self.last());
-        for dropped in self.entries.drain(self.position(first.index)..) {
-            self.bytes -= cost(&dropped);
-        }
-        self.bytes += entries.iter().map(cost).sum::<usize>();
-        self.entries.extend(entries.iter().cloned());
+        let kept = self.position(first.index);
+        self.end -= self.bytes_after(first.index - 1);
+        self.entries.truncate(kept);
+        self.offsets.truncate(kept);
+        entries.iter().for_each(|entry| self.push(entry.clone()));
     }
 
     /// Drops all entries and restarts the log after `start`, when a snapshot is installed (Raft §3).
     pub(super) fn reset(&mut self, start: Start) {
         self.cut = start;
         self.entries.clear();
-        self.bytes = 0;
+        self.offsets.clear();
     }
 
     /// Returns the position up to which the log must be purged so that at most `keep` bytes remain. It is never beyond
     /// `limit`.
     pub(super) fn purge_point(&self, keep: usize, limit: u64) -> Option<Start> {
-        let mut left = self.bytes;
+        let mut left = self.bytes();
         let mut point = None;
         for entry in self.entries.iter().take_while(|entry| entry.index <= limit) {
             if left <= keep {
@@ -94,9 +121,8 @@ impl Memory {
     /// Drops the entries up to and including `point`.
     pub(super) fn purge(&mut self, point: Start) {
         while self.entries.front().is_some_and(|entry| entry.index <= point.index.0) {
-            if let Some(entry) = self.entries.pop_front() {
-                self.bytes -= cost(&entry);
-            }
+            self.entries.pop_front();
+            self.offsets.pop_front();
         }
         self.cut = point;
     }

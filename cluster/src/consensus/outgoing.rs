@@ -76,12 +76,10 @@ impl Outgoing {
         self.streams.values().filter_map(|stream| stream.hold).min()
     }
 
-    /// Stops retaining the log for peers, because it has grown too long. Returns whether it was retained for any.
-    pub(super) fn release_holds(&mut self) -> bool {
-        let was_held = self.hold().is_some();
+    /// Stops retaining the log for peers, because it has grown too long.
+    pub(super) fn release_holds(&mut self) {
+        self.outrun |= self.hold().is_some();
         self.streams.values_mut().for_each(|stream| stream.hold = None);
-        self.outrun |= was_held;
-        was_held
     }
 
     pub(super) fn moved(&mut self, to: ReplicaId, deadline: Duration) {
@@ -95,11 +93,11 @@ impl Outgoing {
 
     /// See [`super::GroupView::pressure`]. After the retention limit was exceeded, the pressure stays at its maximum
     /// until all peers have caught up. Otherwise the log would exceed the limit during the next snapshot transfer too.
-    pub(super) fn pressure(&self, log_bytes: usize, settings: &Settings) -> u8 {
+    pub(super) fn pressure(&self, held_bytes: usize, settings: &Settings) -> u8 {
         match (self.streams.is_empty(), self.outrun) {
             (true, _) => 0,
             (false, true) => 8,
-            (false, false) => (log_bytes * 8 / settings.held_bytes_max.clamp(1, FULL_PRESSURE_BYTES)).min(8) as u8,
+            (false, false) => (held_bytes * 8 / settings.held_bytes_max.clamp(1, FULL_PRESSURE_BYTES)).min(8) as u8,
         }
     }
 }

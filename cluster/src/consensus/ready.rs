@@ -52,6 +52,7 @@ impl Replica {
         }
         self.emit_role(out);
         self.request_snapshot_build(now, settings, out);
+        self.pace_catching_up(settings);
         self.trim(settings, out);
     }
 
@@ -157,6 +158,7 @@ impl Replica {
     fn send(&mut self, messages: Vec<pb::Message>, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         for mut message in messages {
             self.stamp_heartbeat(&mut message);
+            self.announce_hold(&mut message);
             if message.get_msg_type() == pb::MessageType::MsgSnapshot {
                 self.stream(message, now, settings, out);
                 continue;

@@ -1,21 +1,23 @@
 //! One replica: the `RawNode` of raft-rs, and the additional state that our own rules need.
 
+use super::delayed::{Delayed, Proposal};
 use super::effect::{Effect, Outcome};
-use super::in_progress::{ArchiveHold, Failover, Install, Shrink};
-use super::input::{Generation, Ticket};
+use super::holds::{ArchiveHold, VoterHold};
+use super::in_progress::{Failover, Install, Shrink};
+use super::input::Generation;
 use super::logger::logger;
 use super::memory::Memory;
 use super::mutants::Mutant;
 use super::outgoing::Outgoing;
 use super::proposals::Proposals;
 use super::read_queue::{Lease, Reads};
+use super::recent_commit::RecentCommit;
 use super::restart::{empty_append, recover};
 use super::role::{Role, role_of};
 use super::seed::{Conf, Damage, ReplicaSeed};
 use super::settings::Settings;
 use super::unsynced::Unsynced;
 use crate::invariants::indexes_in_order;
-use bytes::Bytes;
 use raft::{RawNode, ReadOnlyOption};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -29,14 +31,17 @@ pub(super) struct Replica {
     pub(super) unsynced: Unsynced,
     pub(super) proposals: Proposals,
     /// The proposals since the ready loop last ran. They are appended together when it runs next.
-    pub(super) queued_proposals: Vec<(Ticket, Term, Bytes)>,
+    pub(super) queued_proposals: Vec<Proposal>,
+    pub(super) delayed: Delayed,
     pub(super) reads: Reads,
     pub(super) lease: Lease,
     /// The membership in force.
     pub(super) conf: Conf,
     pub(super) shrink: Option<Shrink>,
     pub(super) outgoing: Outgoing,
-    pub(super) archive_hold: Option<ArchiveHold>,
+    pub(super) archive_hold: ArchiveHold,
+    pub(super) voter_hold: VoterHold,
+    pub(super) recent_commit: RecentCommit,
     /// The snapshot being installed. Meanwhile ticks, `MsgTimeoutNow` and other snapshots are ignored (Raft §3).
     pub(super) install: Option<Install>,
     /// Identifies the stored rows of a snapshot that raft-rs has accepted but not yet returned in a `Ready`.
@@ -102,7 +107,11 @@ impl Replica {
         };
         let damaged = |error: raft::Error| Damage { group: seed.group, replica: seed.replica, what: error.to_string() };
         let archive_hold = ArchiveHold::at_start(recovered.memory.bytes(), now, settings);
+        // Until a leader says otherwise, a voter may need the whole log.
+        let start = Some(recovered.memory.start()).filter(|_| settings.keeps_log_for_voters);
+        let voter_hold = VoterHold { after: start, announced: start, dropped_before: 0 };
         let node = RawNode::new(&config, recovered.memory, &logger()).map_err(damaged)?;
+        let recent_commit = RecentCommit::new(node.raft.raft_log.committed);
         Ok(Replica {
             group: seed.group,
             id: seed.replica,
@@ -110,12 +119,15 @@ impl Replica {
             unsynced: Unsynced::default(),
             proposals: Proposals::default(),
             queued_proposals: Vec::new(),
+            delayed: Delayed::default(),
             reads: Reads::default(),
             lease: Lease::default(),
             conf: seed.state.conf.clone(),
             shrink: None,
             outgoing: Outgoing::default(),
             archive_hold,
+            voter_hold,
+            recent_commit,
             install: None,
             staged_generation: None,
             append_must_sync: recovered.repair.is_some(),
@@ -191,20 +203,10 @@ impl Replica {
     }
 
     /// Purges the log when it exceeds its byte limit (Raft §3). Only flushed entries are purged, or a crash would leave
-    /// a gap between the state and the log. Entries that a peer needs after a snapshot are retained, up to a limit,
-    /// and so are those that the archive needs.
+    /// a gap between the state and the log. Entries that are held are not purged either.
     pub(super) fn trim(&mut self, settings: &Settings, out: &mut Vec<Effect>) {
         if self.node.store().bytes() <= settings.window_bytes_max || self.installing() {
             return;
-        }
-        // The log may be long only because the archive retains it. That must not release the entries that a peer needs.
-        let is_too_long = self.node.store().bytes() > settings.held_bytes_max && self.archive_hold.is_none();
-        if is_too_long && self.outgoing.release_holds() {
-            tracing::warn!(
-                group = %self.group,
-                limit_mib = settings.held_bytes_max >> 20,
-                "a replica's move will start again, because too much was written during it: write less, or raise --memory"
-            );
         }
         self.purge(settings.window_bytes_max / 2, settings);
         if self.node.store().bytes() > settings.window_bytes_max + settings.flush_slack_bytes && self.awaits_flush() {
@@ -212,23 +214,25 @@ impl Replica {
         }
     }
 
-    /// Purges the log down to `keep` bytes. It keeps entries that are not flushed, or that a peer or the archive needs.
+    /// Purges the log down to `keep` bytes. It keeps entries that are not flushed, or that are held.
     pub(super) fn purge(&mut self, keep: usize, settings: &Settings) {
         let safe = if settings.mutants.has(Mutant::PurgeToApplied) { self.applied } else { self.flushed };
-        let limit = safe.min(self.archived()).min(self.outgoing.hold().unwrap_or(u64::MAX));
+        let limit = safe.min(self.held_after());
         if let Some(point) = self.node.store().purge_point(keep, limit) {
             self.node.mut_store().purge(point);
             self.append.get_or_insert_with(|| empty_append(self.id)).purge = Some(point);
         }
     }
 
-    fn archived(&self) -> u64 {
-        self.archive_hold.map_or(u64::MAX, |hold| hold.after)
+    /// Returns the index beyond which the log must not be purged.
+    fn held_after(&self) -> u64 {
+        let holds = [self.voter_hold.after, self.outgoing.hold(), self.archive_hold.after()];
+        holds.into_iter().flatten().min().unwrap_or(u64::MAX)
     }
 
     /// Returns whether a flush would allow more entries to be purged.
     pub(super) fn awaits_flush(&self) -> bool {
-        self.flushed < self.applied.min(self.archived())
+        self.flushed < self.applied.min(self.held_after())
     }
 
     pub(super) fn request_flush(&mut self, out: &mut Vec<Effect>) {
@@ -259,6 +263,7 @@ impl Replica {
         for ticket in self
             .queued_proposals
             .drain(..)
+            .chain(self.delayed.take_all())
             .map(|(ticket, ..)| ticket)
             .chain(self.shrink.take().map(|shrink| shrink.ticket))
         {

@@ -35,11 +35,15 @@ pub struct Settings {
     pub flush_slack_bytes: usize,
     /// The most bytes in the in-memory logs of all replicas of the node together.
     pub all_windows_bytes_max: usize,
-    /// The most log bytes that a replica retains for peers that catch up from a snapshot. Beyond that they start over.
+    /// The most log bytes that all replicas of the node together hold for voters that are behind, for peers that catch
+    /// up from a snapshot, and for the log archive.
     pub held_bytes_max: usize,
-    /// The most log bytes that all replicas of the node together retain for the log archive, beyond `window_bytes_max`
-    /// each.
-    pub archive_bytes_max: usize,
+    /// Whether the log is held for voters that are absent or behind. Tests turn this off to provoke snapshots.
+    pub keeps_log_for_voters: bool,
+    /// How long a large write is delayed just before the holds for snapshots and the archive exceed `held_bytes_max`.
+    pub write_delay_max: Duration,
+    /// The size from which an entry counts as a large write.
+    pub delayed_bytes_min: usize,
     /// How long a replica that opens with a long log retains it, so that the archive has time to ask for it again.
     pub archive_start_hold: Duration,
     /// The most bytes of entries in one message to a peer.
@@ -73,8 +77,10 @@ impl Default for Settings {
             window_bytes_max: 16 << 20,
             flush_slack_bytes: 0,
             all_windows_bytes_max: 256 << 20,
-            held_bytes_max: 128 << 20,
-            archive_bytes_max: 256 << 20,
+            held_bytes_max: 512 << 20,
+            keeps_log_for_voters: true,
+            write_delay_max: Duration::from_secs(2),
+            delayed_bytes_min: 16 << 10,
             archive_start_hold: Duration::ZERO,
             message_bytes_max: 1 << 20,
             messages_in_flight_max: 64,

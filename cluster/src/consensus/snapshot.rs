@@ -86,6 +86,9 @@ impl Replica {
         let leads = self.node.raft.state == StateRole::Leader;
         let (mut late, mut installed) = (Vec::new(), Vec::new());
         let (progress, last) = (self.node.raft.prs(), self.node.raft.raft_log.last_index());
+        // A few entries can be more than the log would keep without the hold.
+        let kept_after = self.node.store().index_before_last(settings.window_bytes_max / 2);
+        let near_after = last.saturating_sub(settings.promote_lag_max).max(kept_after);
         self.outgoing.streams.retain(|to, stream| {
             let Some(peer) = progress.get(to.0).filter(|_| leads) else { return false };
             let waits = peer.state == ProgressState::Snapshot;
@@ -104,7 +107,7 @@ impl Replica {
             } else if over || stream.install_deadline.take_if(|by| now >= *by).is_some() {
                 late.push(*to);
             }
-            let near = !waits && peer.matched >= stream.index && peer.matched + settings.promote_lag_max >= last;
+            let near = !waits && peer.matched >= stream.index.max(near_after);
             !over && !near
         });
         self.outgoing.outrun &= !self.outgoing.streams.is_empty();

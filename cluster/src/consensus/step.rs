@@ -71,6 +71,7 @@ impl Replica {
             self.forfeit_lease();
         }
         self.note_denied_vote(&message, settings);
+        self.note_announced_hold(&message);
         let _ = self.node.step(message);
         Ok(())
     }
@@ -138,6 +139,14 @@ impl Replica {
         let ticks = settings.election_ticks as u64;
         let parts = [settings.seed, self.id.0, self.node.raft.term, self.campaigns];
         (ticks + parts.into_iter().fold(0, mix) % ticks) as usize
+    }
+
+    /// Queues the delayed proposals that have waited long enough.
+    pub(super) fn release_delayed(&mut self, now: Duration, settings: &Settings) {
+        if self.node.raft.state != StateRole::Leader {
+            return self.queued_proposals.extend(self.delayed.take_all());
+        }
+        self.queued_proposals.extend(std::iter::from_fn(|| self.delayed.next_due(now, settings)));
     }
 
     /// Appends all queued proposals together, so that each peer gets them in one message. A proposal is rejected unless

@@ -1,10 +1,11 @@
 //! Read-only views of a replica and its peers, for status reports and membership decisions.
 
+use super::holds::Holder;
 use super::replica::Replica;
 use super::role::{Role, role_of};
 use super::seed::Conf;
 use super::settings::Settings;
-use raft::{ProgressState, StateRole};
+use raft::{Progress, ProgressState, StateRole};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// The state of a local replica.
@@ -30,6 +31,8 @@ pub struct GroupView {
     pub installing: bool,
     /// Bytes of log held in memory.
     pub log_bytes: usize,
+    /// The part of `log_bytes` that is held for peers or for the log archive.
+    pub held_bytes: usize,
     /// How urgently peers must catch up from a snapshot. It is the size of the log retained for them, in eighths of the
     /// retention limit.
     pub pressure: u8,
@@ -45,6 +48,8 @@ pub struct PeerView {
     pub state: PeerState,
     /// The peer responded within about one election timeout.
     pub active: bool,
+    /// The peer is active, follows the log, and has every entry that was committed [`super::CAUGHT_UP_WITHIN`] ago.
+    pub caught_up: bool,
 }
 
 /// How a leader replicates to a peer.
@@ -74,6 +79,11 @@ impl Replica {
         let counts_on_before = raft.election_elapsed <= settings.heartbeat_ticks + 1;
         if leads {
             let others = raft.prs().iter().filter(|(id, _)| **id != self.id.0);
+            let is_active = |id: &u64, progress: &Progress| {
+                progress.recent_active || counts_on_before && self.active_before.contains(id)
+            };
+            // A peer before the start of the log needs a snapshot, however recent its entries are.
+            let needed = self.recent_commit.index().max(self.node.store().start()).max(1);
             peers.extend(others.map(|(id, progress)| PeerView {
                 replica: ReplicaId(*id),
                 matched: Index(progress.matched),
@@ -82,7 +92,10 @@ impl Replica {
                     ProgressState::Replicate => PeerState::Replicate,
                     ProgressState::Snapshot => PeerState::Snapshot,
                 },
-                active: progress.recent_active || counts_on_before && self.active_before.contains(id),
+                active: is_active(id, progress),
+                caught_up: is_active(id, progress)
+                    && progress.state != ProgressState::Snapshot
+                    && progress.matched >= needed,
             }));
             peers.sort_unstable_by_key(|peer| peer.replica);
         }
@@ -101,20 +114,24 @@ impl Replica {
             conf: self.conf.clone(),
             installing: self.installing(),
             log_bytes: self.node.store().bytes(),
-            pressure: self.outgoing.pressure(self.node.store().bytes(), settings),
+            held_bytes: self.held_bytes(),
+            pressure: self.outgoing.pressure(self.bytes_held_for(Holder::Transfer), settings),
             peers,
         }
     }
 }
 
 impl GroupView {
-    /// The number of entries that are normally in flight under load. A peer that lags by at most this many entries is
-    /// keeping up.
+    /// The number of entries that are normally in flight under load.
     pub const IN_FLIGHT: u64 = 256;
 
-    /// On a leader, returns the number of voters, itself included, that are active and have nearly all of its log.
+    /// On a leader, returns the voters that are not caught up.
+    pub fn voters_behind(&self) -> impl Iterator<Item = ReplicaId> + '_ {
+        self.peers.iter().filter(|peer| self.conf.votes(peer.replica) && !peer.caught_up).map(|peer| peer.replica)
+    }
+
+    /// On a leader, returns the number of voters that are caught up, itself included.
     pub fn copies(&self) -> usize {
-        let voters = self.peers.iter().filter(|peer| peer.replica != self.replica && self.conf.votes(peer.replica));
-        1 + voters.filter(|peer| peer.active && peer.matched.0 + GroupView::IN_FLIGHT >= self.commit.0).count()
+        1 + self.peers.iter().filter(|peer| self.conf.votes(peer.replica) && peer.caught_up).count()
     }
 }

@@ -6,7 +6,7 @@
 //! that was interrupted.
 
 use super::Meta;
-use crate::consensus::{Change, GroupView, PeerState, PeerView, Role};
+use crate::consensus::{Change, GroupView, PeerView, Role};
 use crate::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, ReplicaId};
 
@@ -44,14 +44,14 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     // Remove inactive voters first, because the group may need an active leaving voter to reach a quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
-    if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_caught_up(view, *replica)) {
+    if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_close(view, *replica)) {
         let change = match leaver {
             Some(out) => Change::Swap { into: ready, out },
             None => Change::Promote(ready),
         };
         return Some(MembershipAction::Change(change));
     }
-    let stays = |replica: &ReplicaId| is_placed(replica) && *replica != view.replica && is_caught_up(view, *replica);
+    let stays = |replica: &ReplicaId| is_placed(replica) && *replica != view.replica && is_close(view, *replica);
     let transferee = view.conf.voters.iter().copied().find(stays);
     if !is_placed(&view.replica) {
         // A leader never removes itself. Its successor does that (Raft §4).
@@ -62,7 +62,7 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
         return Some(MembershipAction::Change(Change::Remove(out)));
     }
     let better = wanted.filter(|wanted| *wanted != view.replica && view.conf.voters.contains(wanted));
-    better.filter(|wanted| is_caught_up(view, *wanted)).map(MembershipAction::HandOver)
+    better.filter(|wanted| is_close(view, *wanted)).map(MembershipAction::HandOver)
 }
 
 fn is_active(view: &GroupView, replica: ReplicaId) -> bool {
@@ -76,20 +76,17 @@ fn has_quorum_without(view: &GroupView, out: ReplicaId) -> bool {
     rest.iter().filter(|replica| is_active(view, **replica)).count() > rest.len() / 2
 }
 
-/// Whether the peer is active and has nearly the whole log. `Probe` counts too, because a peer stays in that state
-/// after it has installed a snapshot of an idle group. A peer that has acknowledged nothing still needs its snapshot,
-/// however short the log is.
-fn is_caught_up(view: &GroupView, replica: ReplicaId) -> bool {
+/// Whether the peer is caught up and also lacks only a few entries, so that commits need not wait long for it.
+fn is_close(view: &GroupView, replica: ReplicaId) -> bool {
     const LAG_MAX: u64 = 64;
-    let follows = |peer: &PeerView| peer.active && peer.state != PeerState::Snapshot && peer.matched.0 > 0;
-    let close = |peer: &PeerView| follows(peer) && peer.matched.0 + LAG_MAX >= view.last.0;
+    let close = |peer: &PeerView| peer.caught_up && peer.matched.0 + LAG_MAX >= view.last.0;
     view.peers.iter().any(|peer| peer.replica == replica && close(peer))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::consensus::Conf;
+    use crate::consensus::{Conf, PeerState};
     use crate::meta::tests::founded;
     use wire::ids::{Index, NodeId, Term};
 
@@ -101,6 +98,7 @@ mod tests {
             matched: Index(if is_caught_up.contains(id) { 1000 } else { 1 }),
             state: PeerState::Replicate,
             active: true,
+            caught_up: is_caught_up.contains(id),
         };
         GroupView {
             group: GroupId(1),
@@ -117,6 +115,7 @@ mod tests {
             conf: Conf { voters: ids(voters), learners: ids(learners), ..Conf::default() },
             installing: false,
             log_bytes: 0,
+            held_bytes: 0,
             pressure: 0,
             peers: others.map(peer).collect(),
         }

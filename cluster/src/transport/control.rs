@@ -6,7 +6,7 @@
 
 use super::backoff::Backoff;
 use super::connection_guard::{ConnectionGuard, Side};
-use super::counters::count;
+use super::counters::{count, count_bytes};
 use super::frame::{Frame, Kind, PADDING};
 use super::hello::ConnectionClass;
 use super::link::{Link, LinkError, LinkEvent};
@@ -290,6 +290,7 @@ impl ControlConnection<'_> {
             match frame.kind {
                 Kind::Raft => {
                     count(&self.shared.counters.raft_received);
+                    count_bytes(&self.shared.counters.raft_received_bytes, frame.body.len());
                     self.shared.inbound.raft(self.peer.node, frame.body);
                 }
                 Kind::Links => *locked(&self.peer.report) = Arc::new(codec::decode(&frame.body).unwrap_or_default()),

@@ -30,6 +30,7 @@ counters! {
     /// Consensus frames that were sent.
     raft_sent,
     raft_received,
+    raft_received_bytes,
     /// Frames dropped because 8 MiB were already queued for the peer.
     raft_dropped_full,
     /// Frames dropped because there was no connection.
@@ -52,4 +53,8 @@ counters! {
 
 pub(super) fn count(counter: &AtomicU64) {
     counter.fetch_add(1, Relaxed);
+}
+
+pub(super) fn count_bytes(counter: &AtomicU64, bytes: usize) {
+    counter.fetch_add(bytes as u64, Relaxed);
 }

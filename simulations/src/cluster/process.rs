@@ -100,8 +100,12 @@ impl NodeProcess {
             // For every third seed, all in-memory logs of the node together get only the size limit of a single
             // replica's log.
             all_windows_bytes_max: if plan.seed % 3 == 2 { plan.window_bytes_max } else { usize::MAX },
-            held_bytes_max: plan.window_bytes_max * 4,
-            archive_bytes_max: plan.window_bytes_max * 10,
+            held_bytes_max: plan.window_bytes_max * 12,
+            // The other seeds provoke more snapshots.
+            keeps_log_for_voters: plan.seed % 2 == 1,
+            // For every fourth seed, ordinary entries count as large writes, which a full budget delays.
+            delayed_bytes_min: if plan.seed % 4 == 3 { 200 } else { usize::MAX },
+            write_delay_max: Duration::from_millis(100),
             uncommitted_bytes_max: 16 << 10,
             apply_bytes_max: 4 << 10,
             message_bytes_max: 4 << 10,

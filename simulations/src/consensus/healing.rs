@@ -50,6 +50,9 @@ impl World {
         if !view.conf.voters_outgoing.is_empty() {
             return Err(format!("the membership is still in joint consensus: {:?}", view.conf));
         }
+        if let Some(voter) = view.voters_behind().next() {
+            return Err(format!("{voter} does not count as caught up"));
+        }
         for member in view.conf.voters.iter().chain(&view.conf.learners) {
             let home = self.homes[member];
             let place = self.place(home, group).filter(|place| place.replica == *member);

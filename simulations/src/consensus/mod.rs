@@ -9,6 +9,7 @@ mod clients;
 mod disk;
 mod faults;
 mod healing;
+mod holds;
 pub(crate) mod network;
 mod node;
 mod plan;

@@ -113,7 +113,7 @@ impl Node {
             uncommitted_bytes_max: 64_000,
             lease_drift: plan.leases.then(|| Duration::from_millis(15)),
             mutants: plan.mutants,
-            ..Settings::default()
+            ..super::holds::settings(plan)
         };
         for place in self.places.values_mut() {
             place.crash();

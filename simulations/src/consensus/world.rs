@@ -3,6 +3,7 @@
 use super::checkers::{Checkers, Violation};
 use super::client_state::Clients;
 use super::disk::{State, StoredReplica};
+use super::holds;
 use super::network::Network;
 use super::node::{Item, Node, format_effect};
 use super::plan::{Plan, Sabotage};
@@ -275,7 +276,17 @@ impl World {
         self.trace.line(self.now, format_args!("n{node} turn {}", inputs.len()));
         let mut effects = Vec::new();
         let core = self.nodes[node].core.as_mut().expect("the ready loop runs only on a running node");
+        let is_tick_due = ticks && clock >= core.next_tick();
+        if is_tick_due {
+            inputs.splice(..0, holds::archive_requests(&self.plan, core));
+            // The tick comes last, so that the checkers see its result.
+            inputs.sort_by_key(|input| matches!(input, Input::Tick) && holds::are_used(&self.plan));
+        }
         core.turn(inputs, clock, &mut effects);
+        if is_tick_due && holds::are_used(&self.plan) {
+            let budget = holds::settings(&self.plan).held_bytes_max;
+            self.checkers.ticked(core, budget, holds::appended_bytes(&effects), clock)?;
+        }
         if let Some(damage) = core.rolled_back() {
             return Err(format!("n{node} stopped unexpectedly: {damage}"));
         }

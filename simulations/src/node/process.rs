@@ -84,6 +84,9 @@ impl NodeProcess {
             tick: Duration::from_millis(plan.tick_ms),
             window_bytes_max: plan.window_bytes_max,
             flush_slack_bytes: if plan.seed % 4 == 3 { plan.window_bytes_max } else { 0 },
+            held_bytes_max: plan.window_bytes_max * 2,
+            write_delay_max: Duration::from_millis(4 * plan.tick_ms),
+            delayed_bytes_min: 300,
             uncommitted_bytes_max: plan.uncommitted_bytes_max,
             apply_bytes_max: plan.apply_bytes_max,
             // The Raft library requires this to be below `uncommitted_bytes_max`. A single node sends no messages
@@ -98,6 +101,10 @@ impl NodeProcess {
         let send = sender(asks.clone(), turned_away.clone());
         let groups = parts.handles(send).into_iter().map(|(id, handle)| {
             let handle: Arc<dyn Group> = Arc::new(handle);
+            // For every fifth seed, a log archive that never advances makes the groups delay their larger writes.
+            if plan.seed % 5 == 4 {
+                handle.hold_log(wire::ids::Index(0));
+            }
             let replies_early = plan.has(Mutant::ReplyBeforeApplied);
             (id, if replies_early { Arc::new(EarlyReplyGroup(handle)) as Arc<dyn Group> } else { handle })
         });

@@ -1,6 +1,7 @@
 //! Tests of the consensus rules that need no simulator. Each test drives a few cores, and delivers every message and
 //! fsync itself.
 
+mod absent;
 mod archive;
 mod harness;
 mod incoming;

@@ -7,7 +7,8 @@ use raft::eraftpb::MessageType::MsgTimeoutNow;
 use wire::ids::{Index, ReplicaId};
 
 fn small() -> Settings {
-    Settings { window_bytes_max: 2_000, held_bytes_max: 40_000, promote_lag_max: 20, ..Settings::default() }
+    let usual = Settings { keeps_log_for_voters: false, ..Settings::default() };
+    Settings { window_bytes_max: 2_000, held_bytes_max: 40_000, promote_lag_max: 20, ..usual }
 }
 
 /// Returns a group of three in which replica 3 lags so far that it needs a snapshot. The setup stops when the leader
@@ -327,7 +328,7 @@ fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
     let mut seen = vec![harness.view(1).pressure];
     for _ in 0..limit / 100 {
         harness.propose(1, "some text that fills the log");
-        harness.run();
+        harness.tick();
         seen.push(harness.view(1).pressure);
     }
     assert!(seen.is_sorted() && seen[0] <= 1, "{seen:?}");

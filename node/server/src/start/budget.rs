@@ -82,8 +82,7 @@ impl Budget {
         consensus::Settings {
             all_windows_bytes_max: self.share(16, 32 * MIB, usual.all_windows_bytes_max),
             flush_slack_bytes: self.buffer(512, usual.flush_slack_bytes, 12 << 20),
-            held_bytes_max: self.buffer(32, usual.held_bytes_max, 1 << 30),
-            archive_bytes_max: self.share(8, 64 * MIB, usual.archive_bytes_max),
+            held_bytes_max: self.buffer(32, self.share(8, 64 * MIB, usual.held_bytes_max), 1 << 30),
             ..usual
         }
     }
@@ -135,7 +134,7 @@ mod tests {
                 .map(|bytes| bytes >> 20)
         };
         let expected =
-            [[16, 8, 32, 128], [32, 8, 128, 128], [32, 32, 256, 256], [256, 32, 256, 1024], [1024, 32, 256, 1024]];
+            [[16, 8, 32, 64], [32, 8, 128, 256], [32, 32, 256, 512], [256, 32, 256, 1024], [1024, 32, 256, 1024]];
         assert_eq!([512, 2 << 10, 8 << 10, 64 << 10, 1 << 20].map(mib), expected);
         let slack = |(budget, has_large_buffers): (u64, bool)| {
             Budget { memory_bytes: budget * MIB, files: Shares::of(1024), has_large_buffers }

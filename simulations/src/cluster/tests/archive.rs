@@ -51,6 +51,8 @@ pub(super) struct Shared {
     /// Whether the wallets exist, so that archiving may begin.
     is_enabled: AtomicBool,
     is_down: AtomicBool,
+    /// Whether the interval between restore points is longer than any run.
+    has_long_interval: AtomicBool,
     /// Requests an extra backup while the log is being archived.
     is_backup_due: AtomicBool,
     backups: AtomicU64,
@@ -108,7 +110,8 @@ async fn run_archiver(agent: Agent, meta_group: GroupHandle, shared: Arc<Shared>
         shared.archivers.lock().unwrap().insert(agent.node());
         let store: Arc<dyn Store> = shared.clone();
         let open: OpenStore = Box::new(move || Box::pin(std::future::ready(Ok(store.clone()))));
-        let archiver = Archiver::new(agent.clone(), EVERY, open);
+        let every = if shared.has_long_interval.load(Ordering::Relaxed) { 60 * EVERY } else { EVERY };
+        let archiver = Archiver::new(agent.clone(), every, open);
         select(pin!(join(archiver.run(|| ()), back_up(&agent, &shared))), pin!(wait_for(|| !should_archive()))).await;
     }
 }
@@ -376,6 +379,22 @@ fn a_long_store_outage_does_not_stall_writes_and_begins_a_new_archive_chain() {
             .iter()
             .all(|ranges| matches!(ranges[..], [old, .., new] if old.min(new) >= 2))
     );
+}
+
+/// The writes of one interval are several times the budget for held entries. With five nodes, the archiver's node lacks
+/// some of the groups.
+#[test]
+fn restore_points_are_taken_by_bytes_before_the_replicas_drop_entries() -> Result<(), String> {
+    let plan = Plan { groups: 4, think_us: (20_000, 80_000), ..Plan::calm(1, 5) };
+    let mut archived = Archived::start(plan, None);
+    archived.shared.has_long_interval.store(true, Ordering::Relaxed);
+    run_for_ms(&mut archived.world, 30_000)?;
+    let store = &archived.shared.files;
+    let backups = block_on(read::readable(store)).map_err(text)?;
+    let catalog = block_on(Catalog::list(store, "")).map_err(text)?;
+    let points: Vec<_> = catalog.ranges(&backups).iter().map(|range| range.points.len()).collect();
+    assert!(matches!(points[..], [points] if points >= 5), "points by range: {points:?}");
+    archived.restore(&catalog.route(&backups, i64::MAX).ok_or("there is no backup")?).map(drop)
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests of the consensus world: random seeds, scripted scenarios and mutants.
 
+mod absent;
 mod determinism;
 mod directed;
 mod failover;
