@@ -16,7 +16,7 @@ use crate::admin::api::{
 use crate::admin::force_remove::{ForceRemoveRequest, force_remove};
 use crate::admin::{self, groups::groups, look, look_or_survey, moves::moves, nodes::nodes, set_state};
 use crate::backups::Backups;
-use crate::replicas::api::{CompareReplicasRequest, ReplaceReplicasRequest};
+use crate::replicas::api::{CompareReplicasRequest, RaiseReplicationRequest, ReplaceReplicasRequest};
 use crate::settings::api::{
     CheckProvidersRequest, CheckProvidersResponse, ProviderCheck, SetSettingRequest, SettingsRequest,
     UnsetSettingRequest,
@@ -123,6 +123,7 @@ table! { |node, call, restore_steps|
     ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.status, decode(&call.body)?).await?);
     CompareReplicasRequest => reply(node.replicas.compare(decode(&call.body)?).await?);
     ReplaceReplicasRequest[whole] => reply(node.replicas.replace(decode(&call.body)?).await?);
+    RaiseReplicationRequest[whole] => reply(node.replicas.raise(decode(&call.body)?).await?);
 
     SettingsRequest => reply(node.settings.list(decode(&call.body)?, &call).await?);
     SetSettingRequest[key_only] => {

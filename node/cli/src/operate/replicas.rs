@@ -1,4 +1,4 @@
-//! `commons replicas`, which compares the replicas of groups and replaces those that differ.
+//! `commons replicas`, which compares the replicas of groups, replaces those that differ, and raises their number.
 
 use super::ask;
 use crate::connect::ConnectArgs;
@@ -7,8 +7,11 @@ use crate::output::{self, Format, show};
 use crate::spinner::Spinner;
 use client::Client;
 use node_server::admin::api::{GroupsRequest, MovesRequest};
-use node_server::replicas::api::{CompareReplicasRequest, ReplaceReplicasRequest, ReplicaComparison};
+use node_server::replicas::api::{
+    CompareReplicasRequest, RaiseReplicationRequest, ReplaceReplicasRequest, ReplicaComparison,
+};
 use std::time::Duration;
+use wire::Request;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The time limit of a call. It is long enough for the node to find out which replica does not answer.
@@ -33,6 +36,14 @@ pub enum ReplicasVerb {
         #[arg(required = true, value_name = "NODE", value_parser = crate::args::node)]
         nodes: Vec<u64>,
     },
+    /// Raise the number of replicas of every group; five tolerate two failures
+    ///
+    /// The cluster needs at least that many running nodes. The number cannot be lowered again.
+    Raise {
+        /// The new number of replicas
+        #[arg(value_name = "N", value_parser = clap::value_parser!(u32).range(1..=7))]
+        factor: u32,
+    },
 }
 
 fn group(text: &str) -> Result<u64, &'static str> {
@@ -42,11 +53,16 @@ fn group(text: &str) -> Result<u64, &'static str> {
 /// `commons replicas`.
 pub async fn replicas(target: &ConnectArgs, verb: ReplicasVerb, format: Format) -> Result<(), Failure> {
     let (client, mut results) = (target.connect().await?.with_deadline(DEADLINE), Vec::new());
+    let (needed, action) = match verb {
+        ReplicasVerb::Raise { .. } => (RaiseReplicationRequest::SINCE, "the replication factor can be raised"),
+        _ => (CompareReplicasRequest::SINCE, "replicas can be compared"),
+    };
     // The client would repeat a call that is refused for this reason until its deadline.
-    if crate::account_data::active_format(&client).await? < wire::Format::V6 {
-        return Err(Failure::Run("replicas can be compared only once all nodes have been upgraded".into()));
+    if crate::account_data::active_format(&client).await? < needed {
+        return Err(Failure::Run(format!("{action} only once all nodes have been upgraded")));
     }
     match verb {
+        ReplicasVerb::Raise { factor } => return raise(&client, factor, format).await,
         ReplicasVerb::Compare { group: Some(group) } => results.push(compare(&client, group).await?),
         ReplicasVerb::Compare { group: None } => {
             for listed in ask(&client, &GroupsRequest {}).await?.groups {
@@ -64,6 +80,16 @@ pub async fn replicas(target: &ConnectArgs, verb: ReplicasVerb, format: Format) 
         (_, true) => Err(Failure::Run("some replicas could not be compared".into())),
         _ => Ok(()),
     }
+}
+
+async fn raise(client: &Client, factor: u32, format: Format) -> Result<(), Failure> {
+    let reply = ask(client, &RaiseReplicationRequest::default().factor(factor)).await?;
+    show(format, &reply, |_| {
+        format!(
+            "the replication factor is {factor}. `commons moves` shows the replicas that are being copied, and \
+             `commons status` how many nodes may fail"
+        )
+    })
 }
 
 fn describe(result: &ReplicaComparison) -> String {

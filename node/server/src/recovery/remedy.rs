@@ -7,9 +7,10 @@
 use crate::assembly::{AssemblyError, RESTORE};
 use crate::bootstrap::cached_meta::{self, CachedMetaError};
 use crate::error::StartError;
+use cluster::meta::replication;
 use cluster::trust::file as secrets;
 use std::path::Path;
-use storage::data_dir::DataDirError;
+use storage::data_dir::{DataDirError, Identity};
 use storage::replica::OwnerError;
 
 const CHECK_MOUNTS: &str = "If a disk is not mounted, mount it and start again";
@@ -70,5 +71,6 @@ fn choose(has_replicas: Option<bool>, for_only_copy: &str) -> String {
 /// Returns whether other nodes hold the data of this directory, or `None` if its cached metadata cannot be read.
 fn has_replicas(data: &Path) -> Option<bool> {
     let keyring = secrets::load(&data.join(secrets::FILE)).ok()?.keyring().ok()?;
-    Some(cached_meta::load(data, &keyring).ok()??.meta.is_replicated())
+    let meta = cached_meta::load(data, &keyring).ok()??.meta;
+    Some(Identity::peek(data).map_or(meta.is_replicated(), |me| replication::has_copies(&meta, me.node)))
 }
