@@ -44,6 +44,11 @@ impl Exclusions {
         self.0.load(Ordering::Relaxed) != 0
     }
 
+    /// Whether any exclusion other than `reason` is set.
+    pub(crate) fn any_but(&self, reason: Exclusion) -> bool {
+        self.0.load(Ordering::Relaxed) & !bit(reason) != 0
+    }
+
     /// Returns the exclusions that are set.
     pub fn list(&self) -> Vec<Exclusion> {
         let now = self.0.load(Ordering::Relaxed);

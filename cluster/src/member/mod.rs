@@ -27,7 +27,7 @@ use crate::meta::eviction::NodeLease;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{self, Meta, NodeRow};
 use crate::runtime::threads::Running;
-use crate::runtime::{self, DiskPressure, GroupHandle, ReplicaCell, SendRequest};
+use crate::runtime::{self, DiskPressure, DiskSpeed, GroupHandle, ReplicaCell, SendRequest};
 use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,6 +94,7 @@ struct MemberState {
     send_request: SendRequest,
     exclusions: Exclusions,
     disk: DiskPressure,
+    disk_speed: DiskSpeed,
     clock: clock::ClockMonitor,
     /// The nodes with full disks, according to the placement controller's last directives.
     full: Mutex<BTreeSet<NodeId>>,
@@ -139,6 +140,7 @@ impl Member {
             send_request: running.ask.clone(),
             exclusions: running.yields.clone(),
             disk: running.room.clone(),
+            disk_speed: running.disk_speed.clone(),
             clock: Default::default(),
             full: Mutex::default(),
             receiver: running.receiver.clone(),

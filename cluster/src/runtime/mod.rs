@@ -12,6 +12,7 @@ mod disk;
 mod driver;
 mod fence;
 mod fsync;
+mod fsync_times;
 mod handle;
 mod history;
 mod leadership;
@@ -25,6 +26,7 @@ mod receive;
 mod recovery;
 mod replica_cell;
 mod request;
+mod slow_average;
 mod slow_disk;
 mod snapshots;
 #[cfg(test)]
@@ -37,6 +39,7 @@ pub use disk::{DiskLevel, DiskPressure};
 pub use driver::LoopDriver;
 pub use fence::{Mark, mark, mark_in, marks_in, put as put_mark};
 pub use fsync::{Fsync, OnFsync};
+pub use fsync_times::{DiskSpeed, FsyncTimes};
 pub use handle::{GroupHandle, SendRequest};
 pub use history::begin_history;
 pub use leadership::Leadership;
@@ -45,10 +48,11 @@ pub use outbox::{PeerSender, PeerSenderCell, SendSnapshot, messages, node_down};
 pub use ready_loop::{LoopJob, ReadyLoop};
 pub use rebuild::{Survivor, rebuild};
 pub use rebuild_mark::rebuild_count;
-pub use receive::{ReceiveError, Receiver, SnapshotHead, SnapshotName};
+pub use receive::{FreeSpace, ReceiveError, Receiver, SnapshotHead, SnapshotName, SnapshotSpace};
 pub use recovery::{CopiedReplica, SoleReplica, SurvivingReplica, surviving_replicas};
 pub use replica_cell::{ChangeListener, ReplicaCell};
 pub use request::{ChangeDone, LoopRequest, TailDone, ViewsDone};
+pub use slow_average::PROBATION_MAX;
 pub use snapshots::SnapshotJob;
 pub use writer::{LogJob, LogWriter};
 
@@ -75,6 +79,8 @@ pub enum Fatal {
          will replace its data"
     )]
     RolledBack(crate::consensus::Damage),
+    #[error("{} was deleted, moved or emptied while the node was running", .0.display())]
+    Deleted(std::path::PathBuf),
     #[error("the {0} thread panicked; see its message above")]
     Panicked(&'static str),
 }

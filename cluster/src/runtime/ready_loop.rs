@@ -3,6 +3,7 @@
 
 use super::applier::ApplyJob;
 use super::disk::DiskPressure;
+use super::fsync_times::DiskSpeed;
 use super::leadership::Leaderships;
 use super::request::{ChangeDone, LoopRequest, ViewsDone};
 use super::slow_disk::SlowDiskDetector;
@@ -50,6 +51,7 @@ pub struct ReadyLoop {
     opening: BTreeMap<GroupId, LoopRequest>,
     effects: Vec<Effect>,
     slow_disk_detector: SlowDiskDetector,
+    disk_speed: DiskSpeed,
     /// Why this node should lead no group.
     exclusions: Exclusions,
     disk: DiskPressure,
@@ -73,6 +75,7 @@ impl ReadyLoop {
             opening: BTreeMap::new(),
             effects: Vec::new(),
             slow_disk_detector: SlowDiskDetector::default(),
+            disk_speed: DiskSpeed::default(),
             exclusions: Exclusions::default(),
             disk: DiskPressure::default(),
             transfers: (Duration::ZERO, 0),
@@ -92,11 +95,14 @@ impl ReadyLoop {
         if now.saturating_sub(std::mem::replace(&mut self.turned, now)) > STALL_THRESHOLD {
             self.slow_disk_detector.process_stalled(now);
         }
-        for request in &requests {
-            if let LoopRequest::Input(Input::Synced(id)) = request {
-                self.slow_disk_detector.synced(*id, now);
-            }
+        let synced = requests.iter().filter_map(|request| match request {
+            LoopRequest::Input(Input::Synced(id)) => Some(*id),
+            _ => None,
+        });
+        if let Some(last) = synced.max() {
+            self.slow_disk_detector.synced(last, now);
         }
+        self.slow_disk_detector.baseline = self.disk_speed.exchange(self.slow_disk_detector.times(now));
         let requests = std::mem::take(&mut self.opening).into_values().chain(requests);
         let inputs: Vec<Input> =
             requests.filter_map(|request| self.input(request, &mut jobs, &mut view_requests)).collect();
@@ -237,6 +243,11 @@ impl ReadyLoop {
         self.disk.clone()
     }
 
+    /// Returns the shared durations of this node's fsyncs and those of its peers.
+    pub fn disk_speed(&self) -> DiskSpeed {
+        self.disk_speed.clone()
+    }
+
     /// While there is a reason why this node should lead no group, transfers its leaderships to peers that are keeping
     /// up.
     fn transfer_leaderships(&mut self, now: Duration) -> Vec<Input> {
@@ -247,12 +258,15 @@ impl ReadyLoop {
         const TRIES: u64 = 7;
         let slow = self.slow_disk_detector.is_slow(now);
         if self.exclusions.set(Exclusion::Slow, slow) {
+            let (own, peers) = (self.slow_disk_detector.times(now), self.slow_disk_detector.baseline);
             match slow {
-                true => tracing::warn!("the log's disk is too slow; this node gives up its leaderships"),
+                true => tracing::warn!(?own, ?peers, "the log's disk is too slow; this node gives up its leaderships"),
                 false => tracing::info!("the log's disk is no longer considered slow"),
             }
         }
-        if !self.exclusions.any() {
+        // A disk that is only slow on average can wait for the placement controller, which knows the nodes that may lead.
+        // A transfer from here could choose another slow node, which would hand the leadership back.
+        if !self.exclusions.any_but(Exclusion::Slow) && !self.slow_disk_detector.is_stalled(now) {
             self.transfers.1 = 0;
             return Vec::new();
         }

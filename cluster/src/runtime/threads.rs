@@ -9,7 +9,7 @@ use super::driver::{JobQueues, LoopDriver, RequestSender};
 use super::open::RuntimeParts;
 use super::snapshots::Snapshots;
 use super::{
-    DiskPressure, Fatal, Fsync, GroupHandle, LogJob, OnFsync, PeerSenderCell, Receiver as SnapshotReceiver,
+    DiskPressure, DiskSpeed, Fatal, Fsync, GroupHandle, LogJob, OnFsync, PeerSenderCell, Receiver as SnapshotReceiver,
     ReplicaCell, SendRequest,
 };
 use crate::consensus::Input;
@@ -46,6 +46,8 @@ pub struct Running {
     pub yields: Exclusions,
     /// The disk state, which the disk monitor updates.
     pub room: DiskPressure,
+    /// The durations of this node's fsyncs and those of its peers.
+    pub disk_speed: DiskSpeed,
     /// The counters that the log writer updates.
     pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
     /// The observer of the log's fsyncs.
@@ -60,6 +62,7 @@ pub struct Running {
 /// Starts the threads.
 pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_fatal: OnFatal) -> Running {
     let (way, yields, room) = (PeerSenderCell::default(), parts.ready_loop.yields(), parts.ready_loop.room());
+    let disk_speed = parts.ready_loop.disk_speed();
     let (log_jobs, log_inbox) = unbounded();
     let (apply_jobs, apply_inbox) = unbounded();
     let (flushes, flush_inbox) = unbounded();
@@ -113,6 +116,7 @@ pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_
         ask,
         yields,
         room,
+        disk_speed,
         log_counters,
         on_fsync,
         driver,

@@ -4,9 +4,12 @@ use super::events::Step;
 use super::world::{MS, World};
 use cluster::exclusions::Exclusion;
 use cluster::group::Group;
-use cluster::runtime::DiskLevel;
+use cluster::meta::Meta;
+use cluster::meta::request::MetaResponse;
+use cluster::runtime::{DiskLevel, FreeSpace};
 use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
+use storage::state::Engine;
 use wire::ids::{GroupId, NodeId};
 
 /// How often a stopping node checks whether it may exit, as in production.
@@ -14,6 +17,13 @@ const EXIT_POLL_MS: u64 = 10;
 const TRANSFER_TIMEOUT_MS: u64 = 5_000;
 const UP_SILENCE_MS_MAX: u64 = 2_000;
 const TRANSFEREE_SILENCE_MS_MAX: u64 = 1_000;
+/// Nodes exchange their health reports every two seconds, as in production.
+const HEALTH_EVERY_TICKS: u64 = 20;
+/// The free space at which a disk is low and full. Only the distance from them matters.
+const LOW_BYTES: u64 = 150_000;
+const FULL_BYTES: u64 = 100_000;
+/// The space that a low disk has for snapshots.
+const LOW_ROOM_BYTES: u64 = 2_000;
 
 impl World {
     /// Fills the disk for a while.
@@ -60,6 +70,52 @@ impl World {
             node == me || heard.is_some_and(|heard| now <= heard + UP_SILENCE_MS_MAX * MS)
         };
         disk_pressure.learn(full, &meta, up);
+        let is_health_due = life.member.ticks.is_multiple_of(HEALTH_EVERY_TICKS);
+        self.measure_snapshot_space(machine, level);
+        if is_health_due {
+            self.exchange_health(machine, &meta);
+        }
+    }
+
+    pub(super) fn has_slow_disk(&self) -> bool {
+        let mut lives = self.machines.iter().filter_map(|host| host.life.as_ref());
+        lives.any(|life| life.ready_loop.yields().list().contains(&Exclusion::Slow))
+    }
+
+    fn measure_snapshot_space(&mut self, machine: usize, level: DiskLevel) {
+        let host = &self.machines[machine];
+        let Some(life) = &host.life else { return };
+        let stats = host.engine.stats();
+        let room = host.capacity.map(|capacity| capacity.saturating_sub(stats.live_bytes) + stats.unflushed_bytes);
+        let room = room.or((level == DiskLevel::Low).then_some(LOW_ROOM_BYTES));
+        let space = life.receiver.space();
+        space.measured(room.map(|room| FreeSpace { free: LOW_BYTES + room, low: LOW_BYTES, full: FULL_BYTES }));
+        // Deleted rows take no space in the simulated engine.
+        space.wanted_reclaim().into_iter().for_each(|number| space.reclaimed(number));
+    }
+
+    /// Reads the disks' part of the health reports of the nodes that answer, and acts on it.
+    fn exchange_health(&mut self, machine: usize, meta: &Meta) {
+        let answers = |peer: &usize| {
+            let is_cut = self.wires.is_cut(machine, *peer, self.now) || self.wires.is_cut(*peer, machine, self.now);
+            !is_cut && !self.machines[*peer].paused
+        };
+        let hosts = (0..self.machines.len()).filter(answers).map(|peer| &self.machines[peer]);
+        let lives: Vec<_> = hosts.filter_map(|host| Some((host.node?, host.life.as_ref()?))).collect();
+        let times = lives.iter().map(|(node, life)| (*node, life.ready_loop.disk_speed().own())).collect();
+        let shortages: Vec<_> = lives.iter().flat_map(|(_, life)| life.receiver.shortages()).collect();
+        let (me, now, leads_meta) = (self.row(machine).node, self.clock(), self.leads_meta(machine));
+        let life = self.process_mut(machine);
+        life.ready_loop.disk_speed().compare(me, &meta.topology, &times);
+        let decide = |shortage| life.member.controller.replacement(meta, shortage, now);
+        if let Some(replacement) = shortages.iter().filter(|_| leads_meta).find_map(decide) {
+            self.trace.line(self.now, format_args!("{} is replaced for lack of space", replacement.placed.replica));
+            let change = move |meta: &mut Meta| {
+                replacement.apply(meta);
+                Ok(())
+            };
+            self.update_meta(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
+        }
     }
 
     /// Shuts a process down gracefully, transferring its leaderships first.

@@ -9,6 +9,7 @@ use super::world::{MS, World};
 use cluster::group::Group;
 use cluster::meta::eviction::Voters;
 use cluster::meta::{DesiredState, Meta, controller};
+use cluster::runtime::PROBATION_MAX;
 use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use storage::state::{Order, View};
@@ -90,6 +91,10 @@ impl World {
             // The operator's last resize was still in progress.
             self.request_three_replicas()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
+        }
+        if self.has_slow_disk() {
+            // A disk that was slow for long stays excluded until its probation has ended.
+            self.run_until(self.now + PROBATION_MAX.as_micros() as u64, |world| world.unrest().is_none())?;
         }
         match self.unrest() {
             None => self.check_rows_match_model(),

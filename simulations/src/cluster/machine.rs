@@ -5,7 +5,7 @@ use super::process::NodeProcess;
 use super::wall::Wall;
 use cluster::meta::Meta;
 use cluster::runtime::DiskLevel;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use storage::disk::MemoryDisk;
 use storage::state::Memory;
@@ -38,7 +38,11 @@ pub struct Machine {
     pub wall: Wall,
     /// The disk's pressure level, and when it ends.
     pub full: Option<(u64, DiskLevel)>,
+    /// The bytes of rows that fit on the disk above its low level, if they are limited.
+    pub(super) capacity: Option<u64>,
     pub slow_until: u64,
+    /// The microseconds that are added to the disk's fsyncs, in rotation.
+    pub(super) sync_delays_us: VecDeque<u64>,
     pub paused: bool,
     /// The events that arrived while the machine was paused.
     pub backlog: Vec<Event>,
@@ -61,7 +65,9 @@ impl Machine {
             removed: false,
             wall: Wall::default(),
             full: None,
+            capacity: None,
             slow_until: 0,
+            sync_delays_us: VecDeque::new(),
             paused: false,
             backlog: Vec::new(),
         }

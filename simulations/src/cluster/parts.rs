@@ -38,6 +38,11 @@ impl World {
             if self.now < self.machines[machine].slow_until {
                 delay += self.rng.between(600_000, 900_000);
             }
+            let added = &mut self.machines[machine].sync_delays_us;
+            if let Some(added_us) = added.pop_front() {
+                added.push_back(added_us);
+                delay += added_us;
+            }
             if self.faulty && self.rng.chance(self.plan.slow_sync_pm) {
                 delay += self.rng.below(self.plan.slow_sync_us_max);
             }

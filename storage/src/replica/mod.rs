@@ -32,6 +32,7 @@ mod snapshot;
 mod store;
 #[cfg(test)]
 mod tests;
+mod unused;
 
 pub use error::Error;
 pub use hash::{RowHasher, StateHash};
@@ -40,6 +41,7 @@ pub use round::{Applied, Round};
 pub use rows::Rows;
 pub use snapshot::{CHUNK_BYTES, SnapshotHeader, Staged, Staging};
 pub use store::{ReplicaStore, flush, replicas};
+pub use unused::reclaim_unused;
 
 use bytes::Bytes;
 use std::fmt;

@@ -63,6 +63,11 @@ pub trait Engine: Send + Sync + 'static {
         let _ = free_bytes;
     }
 
+    /// Frees the disk space of the deleted rows in a range that has few live ones.
+    fn reclaim_range(&self, range: Range<&[u8]>) {
+        let _ = range;
+    }
+
     /// Returns whether [`Engine::collect_garbage`] has work to do. It is cheap enough to call every few seconds.
     fn is_collection_due(&self, free_bytes: u64) -> bool {
         let _ = free_bytes;

@@ -5,7 +5,7 @@
  *   FAIL_NTH     the nth such call after arming fails; FAIL_ALL=1: all from there on
  *   FAIL_ERRNO   with this error; without, the process is killed instead
  *   FAIL_ARM     nothing is counted before this file is there
- *   SLOW_SYNC_US each sync takes so much longer, armed or not
+ *   SLOW_SYNC_US each sync takes so much longer, armed or not; with FAIL_CALL=slow, every FAIL_NTH sync while armed
  *
  * A write that fails has written the first half of its pages before, as the page cache may: it takes whole pages or none
  * (a page torn inside itself reads as damage, and is refused by name; see the log's damage tests).
@@ -53,7 +53,10 @@ static int fails(const char *call, int fd) { return armed(call) && concerns(fd) 
 
 static void slow(int fd) {
     const char *us = getenv("SLOW_SYNC_US");
-    if (us && concerns(fd)) usleep(atoi(us));
+    if (us && concerns(fd)) {
+        int is_due = !getenv("FAIL_CALL") || (armed("slow") && atomic_fetch_add(&seen, 1) % atol(getenv("FAIL_NTH")) == 0);
+        if (is_due) usleep(atoi(us));
+    }
     while (armed("hang") && concerns(fd)) usleep(50000);
 }
 

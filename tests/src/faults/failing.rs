@@ -64,6 +64,13 @@ impl Failing {
         Ok(preloaded(setup, under)?.env("SLOW_SYNC_US", us.to_string()))
     }
 
+    /// Makes every `nth` sync of a node's log take `us` microseconds longer, for as long as the fault is armed.
+    pub fn slowing(setup: Setup, nth: u32, us: u32) -> Result<(Setup, Failing)> {
+        let arm = setup.folder().join("armed");
+        let setup = Failing::slow(setup, "log", us)?.env("FAIL_CALL", "slow").env("FAIL_NTH", nth.to_string());
+        Ok((setup.env("FAIL_ARM", &arm), Failing { arm }))
+    }
+
     /// Returns the environment variables that kill a command at its nth `call` on a file below `under`. The preloaded
     /// library is built in `folder`.
     pub fn killing(folder: &Path, under: &Path, call: Call, nth: u32) -> Result<Vec<(&'static str, OsString)>> {

@@ -191,3 +191,86 @@ async fn a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffecte
     }
     cluster.check_no_panic()
 }
+
+/// The number of values in a group of 120 MiB.
+const LARGE_GROUP: usize = 2_048;
+/// The free space at which a small disk is full.
+const FULL: u64 = DISK / 8;
+
+/// Writes all values of the large group while the second node is down. It then starts that node with 100 MiB free.
+async fn restart_far_behind(cluster: &mut Cluster, small: &SmallDisk) -> Result<()> {
+    cluster.nodes[1].stop().await?;
+    let mut writers = tokio::task::JoinSet::new();
+    for first in 0..4 {
+        let http = cluster.http(0);
+        writers.spawn(async move {
+            for n in (first..LARGE_GROUP).step_by(4) {
+                set(&http, &format!("b{n}"), &blob(n)).await?.done()?;
+            }
+            anyhow::Ok(())
+        });
+    }
+    writers.join_all().await.into_iter().collect::<Result<()>>()?;
+    small.fill(100 << 20)?;
+    cluster.nodes[1].restart().await
+}
+
+/// Waits for a condition, and checks meanwhile that the second node's disk is never full.
+async fn without_filling_up(cluster: &Cluster, what: &str, is_done: impl AsyncFn() -> Result<bool>) -> Result<()> {
+    let (began, mut least) = (std::time::Instant::now(), u64::MAX);
+    while !is_done().await? {
+        least = least.min(cluster.status(1).await?["disk"]["free_bytes"].as_u64().context("no free bytes")?);
+        ensure!(least > FULL, "the disk filled up before {what}: {}", cluster.nodes[1].stderr());
+        ensure!(began.elapsed() < 2 * TIMEOUT, "timed out before {what}: {}", cluster.nodes[1].stderr());
+        wait::pass(Duration::from_millis(100)).await;
+    }
+    println!("{what} after {:.1?}, with at least {} MiB free", began.elapsed(), least >> 20);
+    Ok(())
+}
+
+async fn catch_up(cluster: &Cluster) -> Result<()> {
+    let applied = async |number| anyhow::Ok(cluster.status(number).await?["groups"][1]["applied"].as_u64());
+    let target = applied(0).await?;
+    without_filling_up(cluster, "the node caught up", async || Ok(applied(1).await? >= target)).await?;
+    cluster.wait_until_idle(TIMEOUT).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_that_does_not_fit_never_fills_the_disk() -> Result<()> {
+    let mut mounted = None;
+    // With little memory, the others keep little of their logs for a node that is down.
+    let small = |number: usize, setup: Setup| match (number, setup.arg("--memory").arg("512MiB")) {
+        (1, setup) => SmallDisk::mount(setup).map(|(small, setup)| {
+            mounted = Some(small);
+            setup
+        }),
+        (_, setup) => Ok(setup),
+    };
+    let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 1 }, None, small).await?;
+    let small = mounted.expect("the second node has a small disk");
+    cluster.wait_until_idle(TIMEOUT).await?;
+
+    // Not even one copy fits. The node waits for room, and the doctor says so.
+    restart_far_behind(&mut cluster, &small).await?;
+    let is_named = async || {
+        let findings = cluster.http(0).call("/v1/_/Doctor", &json!({})).await?.text();
+        Ok(findings.contains("the disk of n2 has no room for a copy of group 1"))
+    };
+    without_filling_up(&cluster, "the doctor named the disk", is_named).await?;
+    let began = std::time::Instant::now();
+    without_filling_up(&cluster, "the node had waited", async || Ok(began.elapsed().as_secs() >= 20)).await?;
+    let rejections = cluster.nodes[1].stderr().matches("rejected a snapshot").count();
+    println!("{rejections} snapshots were rejected");
+    ensure!(rejections < 50, "{rejections} snapshots were rejected");
+    small.empty()?;
+    catch_up(&cluster).await?;
+
+    // One copy fits, but not two. The outdated one is deleted first.
+    restart_far_behind(&mut cluster, &small).await?;
+    catch_up(&cluster).await?;
+    cluster.nodes[0].kill()?;
+    for n in (0..LARGE_GROUP).step_by(16) {
+        check_stored(&cluster.http(1), n).await?;
+    }
+    cluster.check_no_panic()
+}

@@ -190,3 +190,16 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
     );
     node.check_no_panic()
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_data_directory_is_deleted_stops() -> Result<()> {
+    let mut node = setup()?.start().await?;
+    node.caller().call("/v1/cache/Set", &json!({"key": "k", "value": "v"})).await?.done()?;
+    // The node may create a file meanwhile, which leaves a directory behind.
+    std::fs::remove_dir_all(node.data()).or_else(|_| std::fs::remove_dir_all(node.data()))?;
+    let deleted = std::time::Instant::now();
+    let exit = node.ended(Duration::from_secs(10)).await?;
+    println!("the node stopped after {:.1?}", deleted.elapsed());
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("log was deleted"), "{}: {}", exit.status, exit.stderr);
+    Ok(())
+}

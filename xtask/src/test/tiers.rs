@@ -34,6 +34,7 @@ const SLOW: &[&str] = &[
     "flipped_bits::a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data",
     "full_disk::a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffected",
     "full_disk::a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space",
+    "full_disk::a_snapshot_that_does_not_fit_never_fills_the_disk",
     "growing::a_cluster_grows_and_shrinks_and_no_call_fails",
     "leaving::an_account_is_moved_completely_and_erased_from_the_old_cluster",
     "lost_nodes::a_cluster_of_five_recovers_from_losing_any_two_nodes",

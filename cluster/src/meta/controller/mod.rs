@@ -5,9 +5,11 @@
 //! only in memory, in [`PlacementController`], because a new leader receives them all again within a second.
 
 mod observed;
+mod replacement;
 
 pub use super::planning::plan;
 pub use observed::Observed;
+pub use replacement::{Replacement, Shortage};
 
 use super::absence::Absence;
 use super::differences::{self, Difference};

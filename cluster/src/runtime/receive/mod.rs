@@ -1,13 +1,20 @@
 //! Receives snapshots from other nodes. Chunks are staged beside the live rows (P16), and the ready loop learns of a
 //! snapshot only when it is complete. An interrupted snapshot is kept for a while, so that the transfer resumes if the
-//! same snapshot is sent again.
+//! same snapshot is sent again. One that runs out of disk space is deleted at once.
 
+mod admission;
+mod attempt;
+mod space;
 #[cfg(test)]
 mod tests;
 
+pub use space::{FreeSpace, SnapshotSpace};
+
 use super::{DiskLevel, DiskPressure, LoopRequest, ReplicaCell, SendRequest};
 use crate::consensus::{Generation, Input, StagedSnapshot};
+use crate::meta::controller::Shortage;
 use crate::meta::request::Incoming;
+use admission::Admission;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -54,6 +61,7 @@ pub(super) struct Received {
     /// Complete snapshots, until the applier installs or discards them.
     complete: Mutex<BTreeMap<(GroupId, Generation), Staged>>,
     coming: Mutex<IncomingSnapshots>,
+    admission: Admission,
 }
 
 #[derive(Default)]
@@ -115,8 +123,8 @@ pub enum ReceiveError {
     Cut,
     #[error("a newer snapshot is arriving for the same group")]
     Overtaken,
-    #[error("too little disk space ({free} bytes) for a snapshot of {bytes} bytes: free some space, or add a node")]
-    NoDiskSpace { bytes: u64, free: u64 },
+    #[error("too little disk space ({free} bytes) for a snapshot of {group}: free some space, or add a node")]
+    NoDiskSpace { group: GroupId, free: u64 },
     #[error("the node is stopping")]
     Stopping,
 }
@@ -141,9 +149,14 @@ impl Receiver {
     ) -> Result<(), ReceiveError> {
         let head: SnapshotHead = codec::decode(head)?;
         let (group, to) = (head.group, head.to);
-        let store = self.slots.get(&group).and_then(|slot| slot.get()).filter(|store| store.replica() == to);
+        let store = self.store_of(group).filter(|store| store.replica() == to);
         let store = store.ok_or(ReceiveError::NoReplica(to, group))?;
-        self.fits(&head)?;
+        let admission = &self.received.admission;
+        let no_space = || ReceiveError::NoDiskSpace { group, free: self.disk.free_bytes() };
+        if self.disk.level() >= DiskLevel::Full || !admission.admits(group, &store, self.is_alone(group)) {
+            return Err(no_space());
+        }
+        let mut allowance = admission.allowance(&store);
         let (stream, from) = self.begin(&head, &store)?;
         have(from.into());
         let staged = loop {
@@ -151,11 +164,17 @@ impl Receiver {
                 self.mark_interrupted(group, stream);
                 return Err(ReceiveError::Cut);
             };
+            if !admission.take(&mut allowance, &store, chunk.len() as u64) {
+                self.discard(group, stream)?;
+                admission.ran_out(group, &store, &allowance);
+                return Err(no_space());
+            }
             match self.feed(group, stream, chunk)? {
                 Fed::Whole(staged) => break staged,
                 Fed::Next(next) => have(next.into()),
             }
         };
+        admission.received(group, &store);
         // Flush now to shorten the switch to the snapshot's rows, during which no group can apply entries. The switch
         // flushes again and reports any error.
         let _ = store.engine().flush();
@@ -167,15 +186,23 @@ impl Receiver {
         }
     }
 
-    /// Checks that there is disk space for the snapshot beside the rows that it will replace.
-    fn fits(&self, head: &SnapshotHead) -> Result<(), ReceiveError> {
-        let free = self.disk.free_bytes();
-        match self.disk.level() {
-            // The free space is 0 until it has been measured.
-            DiskLevel::Fine if free == 0 || head.bytes < free => Ok(()),
-            DiskLevel::Low if head.bytes < free / 2 => Ok(()),
-            _ => Err(ReceiveError::NoDiskSpace { bytes: head.bytes, free }),
-        }
+    fn store_of(&self, group: GroupId) -> Option<ReplicaStore> {
+        self.slots.get(&group)?.get()
+    }
+
+    /// Whether no snapshot of another group is arriving.
+    fn is_alone(&self, group: GroupId) -> bool {
+        lock(&self.received.coming).groups.iter().all(|(other, coming)| *other == group || coming.broken)
+    }
+
+    /// Deletes the rows that a stream has staged.
+    fn discard(&self, group: GroupId, stream: u64) -> Result<(), ReceiveError> {
+        let mut coming = lock(&self.received.coming);
+        coming.of(group, stream).ok_or(ReceiveError::Overtaken)?;
+        let partial = coming.groups.remove(&group);
+        drop(coming);
+        partial.into_iter().for_each(abandon);
+        Ok(())
     }
 
     /// Resumes the group's partial snapshot if it is the same one, and otherwise replaces it. Returns the stream's id
@@ -267,9 +294,9 @@ impl Receiver {
 
     /// Drops interrupted snapshots that were not resumed, and those of destroyed replicas. It runs once a second.
     pub fn sweep(&self) {
-        let here = |group: &GroupId, replica: ReplicaId| {
-            self.slots.get(group).and_then(|slot| slot.get()).is_some_and(|store| store.replica() == replica)
-        };
+        self.received.admission.sweep(|group| self.store_of(group));
+        let here =
+            |group: &GroupId, replica: ReplicaId| self.store_of(*group).is_some_and(|store| store.replica() == replica);
         let mut coming = lock(&self.received.coming);
         let mut dropped = Vec::new();
         for (group, partial) in std::mem::take(&mut coming.groups) {
@@ -282,6 +309,20 @@ impl Receiver {
         }
         drop(coming);
         dropped.into_iter().for_each(abandon);
+    }
+
+    /// Returns the disk space for snapshots, which the disk monitor measures.
+    pub fn space(&self) -> SnapshotSpace {
+        self.received.admission.space.clone()
+    }
+
+    /// Returns the replicas whose snapshots do not fit on the disk. While any snapshot is arriving, it returns none,
+    /// because it is not known how much room there will be.
+    pub fn shortages(&self) -> Vec<Shortage> {
+        if lock(&self.received.coming).groups.values().any(|coming| !coming.broken) {
+            return Vec::new();
+        }
+        self.received.admission.shortages(|group| self.store_of(group))
     }
 
     /// Returns the progress of the incoming snapshots.

@@ -183,3 +183,58 @@ fn a_partial_snapshot_is_discarded_when_its_replica_is_destroyed() {
     rig.receiver.sweep();
     assert_eq!((rig.receiver.incoming(), rig.staged_rows()), (vec![], 0));
 }
+
+impl Rig {
+    /// Leaves `bytes` for snapshots of replicas without rows.
+    fn leave_room(&self, bytes: u64) {
+        self.receiver.space().measured(Some(FreeSpace { free: 15_000 + bytes, low: 20_000, full: 10_000 }));
+    }
+
+    /// Serves the request for a compaction, as the disk monitor does, and lets time pass.
+    fn reclaim_and_wait(&self, seconds: u32) {
+        let space = self.receiver.space();
+        space.reclaimed(space.wanted_reclaim().expect("a compaction was requested"));
+        (0..seconds).for_each(|_| self.receiver.sweep());
+    }
+
+    fn is_refused_at_once(&self, sent: &Sent) -> bool {
+        matches!(self.receive(sent, usize::MAX), (had, Err(ReceiveError::NoDiskSpace { .. })) if had.is_empty())
+    }
+}
+
+#[test]
+fn a_snapshot_that_outgrows_the_disk_is_deleted_and_waits_for_more_room() {
+    let (rig, sent) = (Rig::new(), snapshot(1, 50));
+    rig.leave_room(1_500);
+    let (had, ended) = rig.receive(&sent, usize::MAX);
+    assert!(matches!(ended, Err(ReceiveError::NoDiskSpace { .. })) && had.len() > 2, "{had:?} {ended:?}");
+    assert_eq!((rig.staged_rows(), rig.receiver.incoming()), (0, vec![]));
+    rig.leave_room(1_500);
+    (0..100).for_each(|_| rig.receiver.sweep());
+    assert!(rig.is_refused_at_once(&sent) && rig.receiver.shortages().is_empty(), "the compaction comes first");
+    rig.reclaim_and_wait(30);
+    assert!(rig.is_refused_at_once(&sent));
+    let shortage = Shortage { group: GroupId(1), replica: replica(1), room_bytes: 1_500, has_rows: false };
+    assert_eq!(rig.receiver.shortages(), [shortage]);
+    rig.leave_room(9_000);
+    assert_eq!(rig.receiver.shortages(), []);
+    assert!(rig.receive(&sent, usize::MAX).1.is_ok());
+    assert_eq!(rig.staged_rows(), 40);
+}
+
+#[test]
+fn the_successor_of_a_replica_that_had_no_room_waits_until_its_space_is_free() {
+    let (rig, sent) = (Rig::new(), snapshot(1, 50));
+    rig.leave_room(1_500);
+    rig.receive(&sent, usize::MAX).1.expect_err("no room");
+    rig.reclaim_and_wait(5);
+    let slot = &rig.receiver.slots[&GroupId(1)];
+    let store = slot.get();
+    slot.set(None);
+    rig.receiver.sweep();
+    slot.set(store);
+    rig.leave_room(9_000);
+    assert!(rig.is_refused_at_once(&sent));
+    rig.reclaim_and_wait(1);
+    assert!(rig.receive(&sent, usize::MAX).1.is_ok());
+}

@@ -146,7 +146,8 @@ fn excluded(seen: &Overview) -> Vec<Finding> {
         Exclusion::Slow => finding(
             WARNING,
             format!("the disk of {node} is too slow for the node to lead groups"),
-            "check what else uses that disk",
+            "check that disk and what else uses it; commons top shows each node's fsyncs. The node leads again within \
+             minutes of the repair",
         ),
         Exclusion::Network => finding(
             ERROR,

@@ -205,14 +205,9 @@ impl Opened {
         let me = node_parts.row();
         let running = threads::start(parts, node_parts.engine.clone(), started, on_fatal.clone());
         // Start monitoring before anything is written, because the disk may already be full.
-        let watch = disk::watch(
-            &node_parts.folder,
-            node_parts.ballast,
-            node_parts.engine.clone(),
-            running.room.clone(),
-            running.yields.clone(),
-        )
-        .map_err(AssemblyError::Room)?;
+        let watch =
+            disk::watch(&node_parts.folder, node_parts.ballast, node_parts.engine.clone(), &running, on_fatal.clone())
+                .map_err(AssemblyError::Room)?;
         let cached = match node_parts.kept.clone() {
             Some(cached) => cached,
             None => {

@@ -12,7 +12,8 @@ use cluster::runtime::{LoopDriver, Receiver, messages, node_down};
 use cluster::skew::{RefusedJump, SkewStatus};
 use cluster::transport::{CallError, Inbound, Network};
 use futures::future::BoxFuture;
-use std::sync::{Arc, OnceLock, Weak};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
@@ -203,20 +204,44 @@ pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Hand
     let of = meta.clone();
     let node_of = Arc::new(move |group, replica| of.borrow().topology.node_of(group, replica));
     let ship_to = node_of.clone();
+    let refusals = Arc::new(Refusals::default());
     cluster::runtime::PeerSender {
         node_of,
         send: Arc::new(move |node, frame| raft.raft(node, frame)),
         ship: Arc::new(move |group, to, freight, ended| {
             let Some(node) = ship_to(group, to) else { return ended(false) };
-            let network = bulk.clone();
+            let (network, refusals) = (bulk.clone(), refusals.clone());
             runtime.spawn(async move {
                 let urgent = group == wire::ids::GroupId::META;
                 let sent = network.snapshot(node, urgent, freight).await;
                 if let Err(why) = &sent {
                     tracing::warn!(%group, %node, %why, "cannot send a snapshot");
                 }
+                let pause = refusals.pause_after(group, node, matches!(sent, Err(CallError::Refused(_))));
+                if !pause.is_zero() {
+                    // tidy: sleep because Raft offers the snapshot again as soon as it learns of the failure
+                    tokio::time::sleep(pause).await;
+                }
                 ended(sent.is_ok());
             });
         }),
+    }
+}
+
+/// Counts how often in a row each node has refused a group's snapshot.
+#[derive(Default)]
+struct Refusals(Mutex<BTreeMap<(GroupId, NodeId), u32>>);
+
+impl Refusals {
+    /// Returns the pause before the next offer, which doubles from 20 ms to 10 s. The first ones are short, because a
+    /// node also refuses a snapshot until it has created the replica.
+    fn pause_after(&self, group: GroupId, node: NodeId, is_refused: bool) -> Duration {
+        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let earlier = counts.remove(&(group, node)).unwrap_or(0);
+        if !is_refused {
+            return Duration::ZERO;
+        }
+        counts.insert((group, node), (earlier + 1).min(9));
+        Duration::from_millis(20 << earlier)
     }
 }

@@ -1,7 +1,7 @@
 //! The thresholds of free disk space, which depend on the size of the disk. To stop counting as low or full, a disk
 //! needs more free space than the threshold at which it became so. This keeps its level from flapping.
 
-use cluster::runtime::DiskLevel;
+use cluster::runtime::{DiskLevel, FreeSpace};
 
 const MIB: u64 = 1 << 20;
 
@@ -26,6 +26,11 @@ impl Limits {
             full: (disk_bytes / 100).clamp(64 * MIB, 1024 * MIB).min(disk_bytes / 8),
             ballast: ballast.unwrap_or((disk_bytes / 100).clamp(64 * MIB, 256 * MIB).min(disk_bytes / 16)),
         }
+    }
+
+    /// Describes a disk with `free` bytes to the receiver of snapshots.
+    pub fn space(&self, free: u64) -> FreeSpace {
+        FreeSpace { free, low: self.low, full: self.full }
     }
 
     /// Returns whether so little space is free that the ballast must be deleted.

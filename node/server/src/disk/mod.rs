@@ -1,14 +1,17 @@
-//! Monitors the free space on the disks of the data directory.
+//! Monitors the free space on the disks of the data directory, and stops the node if that directory is deleted.
 //!
 //! A full disk must never prevent its own clean-up. Writes that only add data are refused while there is still space
 //! for deletes, and a ballast file is kept for when that space is gone too.
 
 mod ballast;
+mod deletion;
 mod limits;
 
 use ballast::Ballast;
 use cluster::exclusions::{Exclusion, Exclusions};
-use cluster::runtime::{DiskLevel, DiskPressure};
+use cluster::runtime::threads::Running;
+use cluster::runtime::{DiskLevel, DiskPressure, Fatal, OnFatal, SnapshotSpace};
+use deletion::Watched;
 use limits::Limits;
 use rustix::fs::statvfs;
 use std::io;
@@ -28,7 +31,9 @@ const RECLAIM_EVERY: u32 = 30;
 /// How many checks pass before the engine is asked again whether it has garbage to collect.
 const COLLECT_EVERY: u64 = 20;
 /// The directories of the two engines, which may be separate mounts.
-const PARTS: [&str; 2] = ["log", "state"];
+const PARTS: [&str; 2] = [LOG, STATE];
+const LOG: &str = "log";
+const STATE: &str = "state";
 
 /// Deletes the ballast if the disk is full. Call it before opening the data directory, because opening writes to it.
 pub fn make_way(data: &Path) {
@@ -38,7 +43,7 @@ pub fn make_way(data: &Path) {
     }
     // Also delete the state engine's own ballast, because the directory is written to before that engine opens and
     // recreates it.
-    for ballast in [Ballast::of(data, 0), Ballast::of(&data.join("state"), 0)].into_iter().filter(Ballast::is_there) {
+    for ballast in [Ballast::of(data, 0), Ballast::of(&data.join(STATE), 0)].into_iter().filter(Ballast::is_there) {
         match ballast.give_back() {
             Ok(()) => tracing::warn!(free = disk.free, "the disk is full, so the ballast file was deleted"),
             Err(error) => tracing::error!(%error, "the disk is full, and the ballast file cannot be deleted"),
@@ -71,23 +76,29 @@ pub fn watch(
     data: &Path,
     ballast: Option<u64>,
     engine: Arc<dyn Engine>,
-    room: DiskPressure,
-    yields: Exclusions,
+    running: &Running,
+    on_fatal: OnFatal,
 ) -> io::Result<Watch> {
     let mut monitor = Monitor {
         data: data.into(),
         ballast,
         engine,
-        room,
-        yields,
+        room: running.room.clone(),
+        yields: running.yields.clone(),
+        snapshots: running.receiver.space(),
         reclaiming: Arc::default(),
         looks: 0,
         all_looks: 0,
     };
     monitor.look();
+    // Only the log is watched, because it alone makes a write durable.
+    let log = Watched::open(data.join(LOG));
     let (stop, stopped) = channel();
     let thread = thread::Builder::new().name("room".into()).spawn(move || {
         while stopped.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+            if let Some(log) = log.as_ref().filter(|log| log.is_gone()) {
+                return on_fatal(Fatal::Deleted(log.path.clone()));
+            }
             monitor.look();
         }
     })?;
@@ -101,6 +112,7 @@ struct Monitor {
     engine: Arc<dyn Engine>,
     room: DiskPressure,
     yields: Exclusions,
+    snapshots: SnapshotSpace,
     reclaiming: Arc<AtomicBool>,
     /// The number of checks since the disk became full.
     looks: u32,
@@ -120,21 +132,29 @@ impl Monitor {
         // Read the free space again, because the ballast may have just been created or deleted.
         let home = Disk::of(&self.data).unwrap_or(home);
         let (mut level, mut free) = (limits.level(before, home.free, ballast.missing()), home.free);
+        let mut for_rows = limits.space(home.free.saturating_sub(ballast.missing()));
         for part in PARTS {
             let Ok(disk) = Disk::of(&self.data.join(part)) else { continue };
             if disk.id != home.id {
-                level = level.max(Limits::of(disk.bytes, Some(0)).level(before, disk.free, 0));
+                let limits = Limits::of(disk.bytes, Some(0));
+                level = level.max(limits.level(before, disk.free, 0));
                 free = free.min(disk.free);
+                if part == STATE {
+                    for_rows = limits.space(disk.free);
+                }
             }
         }
         self.room.found(level, free);
+        self.snapshots.measured(Some(for_rows));
         if level != before {
             say(before, level, free, &self.data);
         }
         self.yields.set(Exclusion::Full, level >= DiskLevel::Full);
         self.looks = if level >= DiskLevel::Full { self.looks + 1 } else { 0 };
         self.all_looks += 1;
-        if self.looks % RECLAIM_EVERY == 1 {
+        if let Some(number) = self.snapshots.wanted_reclaim() {
+            self.reclaim_for_snapshots(number);
+        } else if self.looks % RECLAIM_EVERY == 1 {
             self.reclaim(move |engine| engine.reclaim(free));
         } else if self.looks == 0 && self.all_looks.is_multiple_of(COLLECT_EVERY) && self.engine.is_collection_due(free)
         {
@@ -164,6 +184,18 @@ impl Monitor {
                 Err(error) => tracing::debug!(%error, "cannot create the ballast file"),
             }
         }
+    }
+
+    /// Frees the space of abandoned snapshots and deleted replicas. That makes room to compact the other deleted rows.
+    fn reclaim_for_snapshots(&self, number: u64) {
+        let (state, snapshots) = (self.data.join(STATE), self.snapshots.clone());
+        self.reclaim(move |engine| {
+            if let Err(error) = storage::replica::reclaim_unused(engine) {
+                tracing::warn!(%error, "cannot free the space of deleted replicas");
+            }
+            engine.reclaim(free(&state).unwrap_or(0));
+            snapshots.reclaimed(number);
+        });
     }
 
     /// Compacts deleted rows, which take space until then. It runs on its own thread, because it can take long.

@@ -3,6 +3,7 @@
 //! It has two sources, and neither needs a quorum: the transport's reports on links, and the [`Report`] in which each
 //! node describes itself and the groups that it leads. `telemetry::health` makes and exchanges the latter.
 
+pub mod disks;
 pub mod name_servers;
 mod network;
 pub mod progress;
@@ -36,6 +37,7 @@ pub struct Report {
     pub lost_writes: u64,
     pub has_archive_gap: bool,
     pub work: Work,
+    pub disk: disks::DiskReport,
 }
 
 /// A voter that has stopped storing or applying its group's log.
@@ -125,7 +127,7 @@ impl Health {
         links.chain(names).collect()
     }
 
-    /// Returns the nodes that stay unready, the stalled replicas, and the oldest stuck message.
+    /// Returns the nodes that stay unready, the snapshots that do not fit, the stalled replicas, and the oldest stuck message.
     pub fn symptoms(&self) -> Vec<Problem> {
         let unready = self.reports.iter().filter(|report| report.unready_seconds >= UNREADY_SECONDS_MAX);
         let unready = unready.filter_map(|Report { node, unready, unready_seconds, .. }| {
@@ -143,6 +145,7 @@ impl Health {
             let what = format!("a message to {service} in group {} has waited for {seconds} s", group.0);
             (what, "that group needs a leader with free disk space and a current binary; commons outbox lists the messages")
         });
-        unready.chain(stalled).chain(message).collect()
+        let shortages = self.reports.iter().filter_map(|report| report.disk.problem(report.node));
+        unready.chain(shortages).chain(stalled).chain(message).collect()
     }
 }

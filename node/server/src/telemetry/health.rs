@@ -4,6 +4,7 @@
 
 use super::{ANSWER_WITHIN, Question, json};
 use crate::backups::Backups;
+use crate::health::disks::{self, DiskReport};
 use crate::health::progress::{Progress, pending};
 use crate::health::{OldestMessage, Report, Stalled, Work, name_servers};
 use crate::status::{NodeStatus, Status};
@@ -47,6 +48,7 @@ impl HealthMonitor {
             self.watch_messages(),
             self.watch_work(),
             self.watch_name_servers(),
+            disks::follow(self.status.node, &self.status.member, self.status.reports.subscribe()),
             self.exchange()
         );
     }
@@ -55,7 +57,8 @@ impl HealthMonitor {
     pub fn report(&self) -> Report {
         let (node, unready) = (self.status.node, self.status.ready().err());
         let (lost_writes, has_archive_gap) = (self.backups.lost_writes(), self.backups.has_archive_gap());
-        Report { node, unready, lost_writes, has_archive_gap, ..self.measured.borrow().clone() }
+        let disk = DiskReport::of(&self.status.member);
+        Report { node, unready, disk, lost_writes, has_archive_gap, ..self.measured.borrow().clone() }
     }
 
     async fn exchange(&self) {

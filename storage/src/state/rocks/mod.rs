@@ -199,6 +199,13 @@ impl Engine for Rocks {
         self.reclaim_all(free_bytes);
     }
 
+    fn reclaim_range(&self, range: Range<&[u8]>) {
+        // Compacting a range without rows would only rewrite the tables at its ends.
+        if self.flush().is_ok() && self.bytes_in(range.clone()) > 0 {
+            self.db.compact_range(Some(range.start), Some(range.end));
+        }
+    }
+
     fn is_collection_due(&self, free_bytes: u64) -> bool {
         self.is_due(free_bytes)
     }

@@ -1,6 +1,7 @@
 //! Injects faults into real nodes, and checks what the doctor, the status and the metrics say about each.
 
 mod site;
+mod slow_disks;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
