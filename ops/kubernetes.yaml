@@ -95,7 +95,8 @@ spec:
             - {name: gossip, containerPort: 7070, protocol: UDP}
           # There is no liveness probe. A broken node exits, and one that waits for its peers must not be restarted.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            # A rolling update stops the next pod only when this one has caught up with what it missed.
+            httpGet: {path: "/readyz?caught_up", port: http}
             periodSeconds: 2
           resources:
             requests: {cpu: "1", memory: 1Gi}
