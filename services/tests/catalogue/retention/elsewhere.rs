@@ -70,6 +70,20 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "a_little_garbage_is_collected_once_its_file_is_old",
     ),
     (
+        "cluster",
+        "A failed or slow request in the [request log](guides/requests.md#what-is-kept), also across restarts",
+        "24 hours",
+        "node/server",
+        "a_saved_request_is_restored_for_24_hours_and_leaves_the_file_within_25",
+    ),
+    (
+        "cluster",
+        "Such a request in the file of a running node, at most",
+        "25 hours",
+        "node/server",
+        "a_saved_request_is_restored_for_24_hours_and_leaves_the_file_within_25",
+    ),
+    (
         "account",
         "A token. The console asks for 15 minutes",
         "`ttl`",

@@ -92,8 +92,11 @@ impl LineFile {
         }
         let draft = self.dir.join(DRAFT);
         remove(&draft)?;
-        OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?.write_all(lines)?;
-        fs::rename(draft, self.path())?;
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
+        if let Err(error) = file.write_all(lines).and_then(|()| fs::rename(&draft, self.path())) {
+            // The draft may have taken the last free space.
+            return remove(&draft).and(Err(error));
+        }
         self.bytes = lines.len();
         Ok(())
     }

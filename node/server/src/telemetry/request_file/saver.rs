@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 const REWRITTEN_BYTES_MAX: usize = BYTES_MAX / 2;
 /// How many traces are copied at a time, while their account's calls cannot be recorded.
 const BATCH: usize = 128;
-/// The average rate of appends. It bounds the wear of the disk while very many requests fail.
-const BYTES_PER_SECOND: u32 = 256 << 10;
+/// The rate of appends that the busy accounts share. It limits the wear of the disk while very many requests fail.
+const BYTES_PER_SECOND: f64 = 256.0 * 1024.0;
 /// How long an expired trace may stay in the file, so that the file is not rewritten for each one.
 const EXPIRED_FOR_MAX: Duration = Duration::from_secs(3600);
 const RETRY_AFTER: Duration = Duration::from_secs(30);
@@ -53,6 +53,8 @@ struct Account {
     /// The entries from the last process that wait for that answer, by their trace ids.
     waiting: BTreeMap<u128, Entry>,
     is_in_file: bool,
+    /// Until when its traces wait, because of what it has appended.
+    paused_until: Option<Instant>,
 }
 
 pub(super) struct Saver {
@@ -65,8 +67,8 @@ pub(super) struct Saver {
     is_incomplete: bool,
     /// When the first trace in the file expires.
     first_expiry: Option<Instant>,
-    paused_until: Instant,
-    has_failed: bool,
+    /// When the last write was tried, if it failed.
+    failed: Option<Instant>,
 }
 
 impl Saver {
@@ -95,8 +97,7 @@ impl Saver {
             must_purge: has_expired || !matches!(damaged, Ok(0)),
             is_incomplete: false,
             first_expiry: expiries.into_iter().min(),
-            paused_until: clocks.now,
-            has_failed: false,
+            failed: None,
         }
     }
 
@@ -164,17 +165,13 @@ impl Saver {
     /// Brings the file up to date. Without `has_room` it writes nothing, and purges the file by deleting it.
     pub fn save(&mut self, pass: Pass, has_room: bool, clocks: Clocks) {
         self.must_purge |= self.first_expiry.is_some_and(|expiry| expiry + EXPIRED_FOR_MAX <= clocks.now);
-        let is_paused = pass == Pass::Regular && clocks.now < self.paused_until;
-        if has_room && (!is_paused || self.must_purge && !self.has_failed) {
+        if has_room && (pass == Pass::Last || self.failed.is_none_or(|failed| failed + RETRY_AFTER <= clocks.now)) {
             let written = self.write(pass, clocks);
-            if let Err(error) = &written {
-                if !self.has_failed {
-                    tracing::warn!(path = %self.file.path().display(), %error, "cannot save failed and slow requests");
-                }
-                self.is_incomplete = true;
-                self.paused_until = clocks.now + RETRY_AFTER;
+            if let (Err(error), None) = (&written, self.failed) {
+                tracing::warn!(path = %self.file.path().display(), %error, "cannot save failed and slow requests");
             }
-            self.has_failed = written.is_err();
+            self.is_incomplete = written.is_err();
+            self.failed = written.is_err().then_some(clocks.now);
         }
         if self.must_purge && self.file.remove().is_ok() {
             (self.must_purge, self.is_incomplete, self.first_expiry) = (false, true, None);
@@ -189,22 +186,26 @@ impl Saver {
     /// Appends the traces that have changed. Returns `false` if they do not fit.
     fn append(&mut self, pass: Pass, clocks: Clocks) -> io::Result<bool> {
         let (log, mut lines) = (&self.tracer.requests, Lines::within(BYTES_MAX.saturating_sub(self.file.bytes)));
+        let is_paused = |account: &Account| account.paused_until.is_some_and(|end| clocks.now < end);
+        let writers = 1 + self.accounts.values().filter(|account| is_paused(account)).count() as u32;
+        let mut fits = true;
         for (name, account) in &mut self.accounts {
-            let Some(epoch) = account.epoch.filter(|_| log.has_unsaved(name)) else { continue };
+            let is_due = (pass == Pass::Last || !is_paused(account)) && log.has_unsaved(name);
+            let Some(epoch) = account.epoch.filter(|_| is_due) else { continue };
             let ids = log.take_unsaved(name, if pass == Pass::Last { usize::MAX } else { BATCH });
+            let before = lines.offered_bytes;
             for trace in ids.chunks(BATCH).flat_map(|ids| log.export(name, ids, clocks)) {
-                if !lines.add(&self.file, &Entry { account: name.to_string(), epoch, trace }, clocks) {
-                    return Ok(false);
-                }
+                fits &= lines.add(&self.file, &Entry { account: name.to_string(), epoch, trace }, clocks);
                 account.is_in_file = true;
             }
+            let seconds = (lines.offered_bytes - before) as f64 / BYTES_PER_SECOND;
+            account.paused_until = Some(clocks.now + Duration::from_secs_f64(seconds) * writers);
         }
-        if !lines.content.is_empty() {
+        if fits && !lines.content.is_empty() {
             self.first_expiry = self.first_expiry.into_iter().chain(lines.first_expiry).min();
-            self.paused_until = clocks.now + Duration::from_secs(1) * lines.content.len() as u32 / BYTES_PER_SECOND;
             self.file.append(&lines.content)?;
         }
-        Ok(true)
+        Ok(fits)
     }
 
     /// Replaces the file with the most important traces of each account. The accounts get equal shares, and those with
@@ -249,18 +250,21 @@ impl Saver {
 struct Lines {
     content: Vec<u8>,
     bytes_max: usize,
+    /// The size of all lines, including those that did not fit.
+    offered_bytes: usize,
     first_expiry: Option<Instant>,
 }
 
 impl Lines {
     fn within(bytes_max: usize) -> Lines {
-        Lines { content: Vec::new(), bytes_max, first_expiry: None }
+        Lines { content: Vec::new(), bytes_max, offered_bytes: 0, first_expiry: None }
     }
 
     /// Adds an entry unless it has expired. Returns `false` if it does not fit.
     fn add(&mut self, file: &LineFile, entry: &Entry, clocks: Clocks) -> bool {
         let Some(expiry) = entry.trace.expires(clocks) else { return true };
         let line = file.encode(entry);
+        self.offered_bytes += line.len();
         let fits = self.content.len() + line.len() <= self.bytes_max;
         if fits {
             self.content.extend(line);

@@ -271,8 +271,9 @@ fn a_flood_is_written_slowly_stays_within_the_bound_and_displaces_no_other_accou
     node.after(SECOND);
     let first = bytes(&node);
     assert_eq!(node.content().matches("/failed").count(), 100);
+    node.fail("shop", 2, "/meanwhile");
     node.after(SECOND);
-    assert_eq!(bytes(&node), first);
+    assert!(node.content().contains("/meanwhile") && bytes(&node) < first + 1000);
     let mut sizes = vec![];
     for round in 1..4 {
         flood(&node, 400 * round..400 * (round + 1), Rank::Refused);
@@ -281,6 +282,6 @@ fn a_flood_is_written_slowly_stays_within_the_bound_and_displaces_no_other_accou
     }
     assert!(sizes.iter().all(|size| *size <= BYTES_MAX) && !sizes.is_sorted(), "{sizes:?}");
     node.restart();
-    assert_eq!(node.shown("shop"), ["/quiet"]);
+    assert_eq!(node.shown("shop"), ["/meanwhile", "/quiet"]);
     assert_eq!(node.shown("noisy").iter().filter(|path| *path == "/failed").count(), 100);
 }
