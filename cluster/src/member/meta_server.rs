@@ -65,6 +65,7 @@ impl MemberState {
                 lost.await.map_or_else(|answer| answer, |(floor, meta)| MetaResponse::Lost { floor, meta })
             }
             MetaRequest::Rotate(begin) => self.begin_rotation(begin).await,
+            MetaRequest::SecretSource => MetaResponse::SecretSource(self.listed_secrets()),
             MetaRequest::Followed { node, number, phase } => self.confirm_rotation(node, number, phase).await,
             MetaRequest::Duty { node, duty, force } => {
                 let set = self.update(move |meta| {
@@ -128,7 +129,7 @@ impl MemberState {
         MetaResponse::removal(node, self.parts.meta.active)
     }
 
-    fn redirect(&self) -> MetaResponse {
+    pub(super) fn redirect(&self) -> MetaResponse {
         let meta = self.current_meta();
         let leader = self.handles.get(&GroupId::META).and_then(|handle| handle.leader());
         let node =

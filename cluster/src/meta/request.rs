@@ -8,6 +8,7 @@ pub use super::report::{GroupReport, Incoming, PeerReport, Report};
 use super::differences::Differences;
 use super::{DesiredState, Meta, NodeRow, desired_state, released_text};
 use crate::meta::eviction::{Eviction, Survey};
+use crate::trust::KeyId;
 use crate::trust::rotation::{Begin, Phase};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -56,6 +57,8 @@ pub enum MetaRequest {
     Replace { group: GroupId, nodes: BTreeSet<NodeId> },
     /// Raise the replication factor. It is idempotent, and the response is meta. Format 7 introduced it.
     RaiseReplication { factor: u32 },
+    /// Return which secrets the receiver's secret source lists. Any node answers this. Format 7 introduced it.
+    SecretSource,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,6 +101,8 @@ pub enum MetaResponse {
         wall_ns: i64,
         refused: crate::skew::RefusedJump,
     },
+    /// The ids of the secrets in the node's source, or `None` if it has no source. Format 7 introduced it.
+    SecretSource(Option<Vec<KeyId>>),
 }
 
 impl MetaResponse {

@@ -1,9 +1,11 @@
 //! Reads and writes the secret file. Its first line is the current secret, and any further lines are secrets that are
-//! also accepted.
+//! also accepted. A node with a secret source keeps the file in an encrypted form ([`super::vault`]).
 
+use super::source::{Source, SourceError};
+use super::vault::{self, Vault};
 use super::{Keyring, Secret, SecretError, TrustError};
 use std::fs;
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -23,9 +25,11 @@ pub struct Secrets {
     pub accepted: Vec<Secret>,
     /// The file that they were read from, if any. A rotation writes the new secrets there.
     pub(super) file: Option<PathBuf>,
+    /// Set if the secrets are stored encrypted.
+    pub vault: Option<Vault>,
 }
 
-/// Equality ignores the file.
+/// Equality ignores how the secrets are stored.
 impl PartialEq for Secrets {
     fn eq(&self, other: &Secrets) -> bool {
         (&self.current, &self.accepted) == (&other.current, &other.accepted)
@@ -47,17 +51,33 @@ pub enum FileError {
     Empty(PathBuf),
     #[error("{} holds more than {LINES_MAX} secrets, or more than {BYTES_MAX} bytes: is it the right file?", .0.display())]
     TooMuch(PathBuf),
+    #[error("{0}")]
+    Source(#[from] SourceError),
 }
 
 impl Secrets {
     /// Creates secrets that have no file.
     pub fn new(current: Secret, accepted: Vec<Secret>) -> Secrets {
-        Secrets { current, accepted, file: None }
+        Secrets { current, accepted, file: None, vault: None }
     }
 
-    /// Returns a new set of secrets that belongs to the same file.
-    pub(super) fn with(&self, current: Secret, accepted: Vec<Secret>) -> Secrets {
-        Secrets { current, accepted, file: self.file.clone() }
+    /// Creates secrets that belong to the secret file of a data directory, without writing it.
+    pub fn of_directory(data: &Path, current: Secret, accepted: Vec<Secret>, vault: Option<Vault>) -> Secrets {
+        Secrets { current, accepted, file: Some(data.join(FILE)), vault }
+    }
+
+    /// Returns the current secret, followed by the accepted ones.
+    pub fn all(&self) -> impl Iterator<Item = &Secret> {
+        std::iter::once(&self.current).chain(&self.accepted)
+    }
+
+    /// Returns a new set of secrets that belongs to the same file, and is stored in the same form.
+    pub fn with(&self, current: Secret, accepted: Vec<Secret>) -> Secrets {
+        let mut vault = self.vault.clone();
+        if let Some(vault) = vault.as_mut().filter(|_| current != self.current) {
+            vault.former.push(self.current.key_id());
+        }
+        Secrets { current, accepted, file: self.file.clone(), vault }
     }
 
     /// Creates a keyring that holds these secrets.
@@ -74,18 +94,50 @@ pub fn load(path: &Path) -> Result<Secrets, FileError> {
     };
     let file = fs::File::open(path).map_err(read)?;
     let about = file.metadata().map_err(read)?;
+    let mut bytes = Vec::new();
+    file.take(BYTES_MAX).read_to_end(&mut bytes).map_err(read)?;
+    if bytes.starts_with(vault::HEADER) {
+        return Err(SourceError::Encrypted(path.into()).into());
+    }
     if about.len() > BYTES_MAX {
         return Err(FileError::TooMuch(path.into()));
     }
+    let secrets = parse(path, &wire::text_file::read_from(&bytes[..]).map_err(read)?)?;
     let mode = about.permissions().mode() & 0o777;
-    if mode & 0o077 != 0 {
+    let credentials = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
+    if is_shared(path, mode, credentials.as_deref()) {
         let path = path.display();
         tracing::warn!(
             %path, mode = %format!("{mode:o}"),
             "other users of this machine can access the cluster secret; run chmod 600 on the file"
         );
     }
-    parse(path, &wire::text_file::read_from(io::Read::take(file, BYTES_MAX)).map_err(read)?)
+    Ok(secrets)
+}
+
+/// Returns whether other users can access a file of this mode. systemd creates the files in the directory `credentials`
+/// with mode 0400, and lets the service's user read them through an ACL, whose mask shows as the group's read bit.
+fn is_shared(path: &Path, mode: u32, credentials: Option<&Path>) -> bool {
+    let is_credential = credentials.is_some() && path.parent() == credentials;
+    let others = if is_credential { 0o037 } else { 0o077 };
+    mode & others != 0
+}
+
+/// Returns whether the secret file of a data directory has the encrypted form.
+pub fn is_encrypted(path: &Path) -> bool {
+    let mut start = [0; vault::HEADER.len()];
+    fs::File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == vault::HEADER
+}
+
+/// Reads the secrets of a data directory. The encrypted form is opened with `given`, or else with the source that the
+/// node last started with.
+pub fn load_directory(data: &Path, given: Option<&Source>) -> Result<Secrets, FileError> {
+    let path = data.join(FILE);
+    if !is_encrypted(&path) {
+        return load(&path);
+    }
+    let bytes = fs::read(&path).map_err(|error| FileError::Read { path: path.clone(), error })?;
+    vault::decode(&path, &bytes, given)
 }
 
 fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
@@ -103,14 +155,14 @@ fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
     }
     let mut secrets = secrets.into_iter();
     let current = secrets.next().ok_or_else(|| FileError::Empty(path.into()))?;
-    Ok(Secrets { current, accepted: secrets.collect(), file: Some(path.into()) })
+    Ok(Secrets { current, accepted: secrets.collect(), file: Some(path.into()), vault: None })
 }
 
 /// Reads the secrets from a file, or creates it with a new secret. Only a node that may bootstrap a cluster calls this.
 pub fn load_or_create(path: &Path) -> Result<Secrets, FileError> {
     match load(path) {
         Err(FileError::Missing(_)) => {
-            let secrets = Secrets { current: Secret::random(), accepted: Vec::new(), file: Some(path.into()) };
+            let secrets = Secrets { file: Some(path.into()), ..Secrets::new(Secret::random(), Vec::new()) };
             save(path, &secrets)?;
             Ok(secrets)
         }
@@ -132,7 +184,10 @@ pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets
         (Err(FileError::Missing(_)), None) if fresh == Fresh::MayCreate => load_or_create(&path),
         (Ok(held), Some(given)) => {
             // After a rotation the given file is out of date, but the directory's own file is current.
-            let other = load(given).map(|given| given.current).ok().filter(|given| *given != held.current);
+            let listed = load(given).inspect_err(|why| {
+                tracing::warn!(%why, "ignoring --secret-file: it cannot be used, and the data directory has a secret")
+            });
+            let other = listed.map(|given| given.current).ok().filter(|given| *given != held.current);
             if let Some(other) = other {
                 let (kept, other, given) = (held.current.key_id(), other.key_id(), given.display());
                 tracing::warn!(
@@ -157,16 +212,27 @@ pub enum Fresh {
 
 /// Replaces the file atomically, so that a crash leaves either the complete old file or the complete new one.
 pub fn save(path: &Path, secrets: &Secrets) -> Result<(), FileError> {
-    let lines = std::iter::once(&secrets.current).chain(&secrets.accepted);
-    let text: String = lines.map(|secret| secret.text() + "\n").collect();
-    replace(path, &text).map_err(|error| FileError::Write { path: path.into(), error })
+    let unwritten = |error| FileError::Write { path: path.into(), error };
+    let Some(vault) = &secrets.vault else {
+        let text: String = secrets.all().map(|secret| secret.text() + "\n").collect();
+        return replace(path, text.as_bytes()).map_err(unwritten);
+    };
+    if !vault.source.secrets().contains(&secrets.current) {
+        let (current, source) = (secrets.current.key_id(), vault.source.path().display());
+        tracing::warn!(
+            %current, %source,
+            "the secret source lacks this node's secret, so an earlier secret still opens the data directory; put \
+             the output of `commons secret show` on its first line"
+        );
+    }
+    vault::encode(secrets, vault).map_err(io::Error::other).and_then(|bytes| replace(path, &bytes)).map_err(unwritten)
 }
 
-fn replace(path: &Path, text: &str) -> io::Result<()> {
+fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let draft = path.with_extension("new");
     let _ = fs::remove_file(&draft);
     let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
-    file.write_all(text.as_bytes())?;
+    file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(&draft, path)?;
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -216,6 +282,15 @@ mod tests {
         assert_eq!(init(&folder, Some(&given), Fresh::MustExist).unwrap(), rotated);
         assert_eq!(init(&folder, None, Fresh::MayCreate).unwrap(), rotated);
         fs::remove_dir_all(&folder).unwrap();
+    }
+
+    #[test]
+    fn the_acl_of_a_systemd_credential_does_not_count_as_access_for_other_users() {
+        let credentials = Some(Path::new("/run/credentials/commons.service"));
+        let credential = Path::new("/run/credentials/commons.service/cluster-secret");
+        assert!(!is_shared(credential, 0o400, credentials) && !is_shared(credential, 0o440, credentials));
+        assert!(is_shared(credential, 0o444, credentials) && is_shared(credential, 0o440, None));
+        assert!(is_shared(Path::new("/etc/commons/secret"), 0o440, credentials));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use super::authority::Authority;
 use super::file::{self, Secrets};
 use super::rotation::{FollowError, Rotation};
 use super::secret::Purpose;
+use super::source::Source;
 use super::tls::Configs;
 use super::{KeyId, Secret, TrustError, alpn, sealed};
 use rustls::{ClientConfig, ServerConfig};
@@ -42,7 +43,7 @@ impl KeyringState {
     }
 
     fn all(&self) -> impl Iterator<Item = &Secret> {
-        std::iter::once(&self.secrets.current).chain(&self.secrets.accepted)
+        self.secrets.all()
     }
 }
 
@@ -79,13 +80,24 @@ impl Keyring {
     /// Takes the next step of a rotation, writing the file first. Returns true if the secrets changed, and the caller
     /// must then re-encrypt what it stores under the current secret.
     pub fn follow(&self, rotation: &Rotation) -> Result<bool, FollowError> {
-        let Some(wanted) = rotation.wants(&self.secrets())? else { return Ok(false) };
-        let held = KeyringState::new(wanted)?;
+        let Some(mut wanted) = rotation.wants(&self.secrets())? else { return Ok(false) };
+        // The operator may have added the new secret to the source since this node started.
+        if let Some(vault) = &mut wanted.vault
+            && let Ok(source) = Source::read(vault.source.path())
+        {
+            vault.source = source;
+        }
+        self.store(wanted).map(|()| true)
+    }
+
+    /// Replaces the secrets, writing their file first.
+    pub fn store(&self, secrets: Secrets) -> Result<(), FollowError> {
+        let held = KeyringState::new(secrets)?;
         if let Some(path) = &held.secrets.file {
             file::save(path, &held.secrets)?;
         }
         self.hold(held);
-        Ok(true)
+        Ok(())
     }
 
     fn hold(&self, held: KeyringState) {

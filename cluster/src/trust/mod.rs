@@ -13,7 +13,9 @@ mod keyring;
 pub mod rotation;
 mod sealed;
 mod secret;
+pub mod source;
 mod tls;
+pub mod vault;
 
 pub use keyring::{Keyring, Protocol};
 pub use secret::{KeyId, Secret, SecretError};
@@ -49,5 +51,7 @@ pub enum TrustError {
     Altered(KeyId),
 }
 
+#[cfg(test)]
+mod source_tests;
 #[cfg(test)]
 mod tests;

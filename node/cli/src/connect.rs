@@ -11,6 +11,8 @@ use super::local_nodes::{self, LocalNode};
 use super::spinner::Spinner;
 use clap::{Args, Subcommand};
 use client::Client;
+use cluster::trust::file as secrets;
+use node_server::bootstrap::{secret_source, token};
 use std::path::{Path, PathBuf};
 
 /// The node to connect to if none is named.
@@ -168,9 +170,23 @@ impl ConnectArgs {
 
 fn token_of(context: &Context) -> Result<String, Failure> {
     match (&context.token, &context.token_file) {
-        (None, Some(path)) => Ok(read("--token-file", path)?.trim().into()),
+        (None, Some(path)) => read_token(path),
         // A token that was passed as `$(cat FILE)` may still have the file's byte order mark and carriage return.
         (token, _) => Ok(token.as_deref().unwrap_or_default().trim_start_matches('\u{feff}').trim().into()),
+    }
+}
+
+/// Reads a token file. `DIR/token` also stands for the encrypted token of a node that has a secret source.
+fn read_token(path: &Path) -> Result<String, Failure> {
+    let is_absent = path.ends_with(token::FILE) && !path.exists();
+    match path.parent().filter(|data| is_absent && secrets::is_encrypted(&data.join(secrets::FILE))) {
+        Some(data) => secret_source::operator_token(data, None).map_err(|why| {
+            let path = path.display();
+            Failure::Usage(format!(
+                "--token-file {path}: cannot decrypt the token as `commons secret token` does: {why}"
+            ))
+        }),
+        None => Ok(read("--token-file", path)?.trim().into()),
     }
 }
 

@@ -32,7 +32,7 @@ impl LocalNode {
         if self.address.ip().is_loopback() {
             return None;
         }
-        Some(secrets::load(&self.data.join(secrets::FILE)).ok()?.keyring().ok()?.ca_pem())
+        Some(secrets::load_directory(&self.data, None).ok()?.keyring().ok()?.ca_pem())
     }
 }
 

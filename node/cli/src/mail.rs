@@ -4,6 +4,8 @@ use super::failure::Failure;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 
+const SENDGRID_URL: &str = "https://api.sendgrid.com/v3/mail/send";
+
 /// The mail provider that the flags choose. It has no `Debug`, because it may hold an API key.
 pub enum Mail {
     /// Calls that would send a mail are refused.
@@ -26,7 +28,7 @@ pub struct MailFlags {
     #[arg(long, value_name = "FILE", requires = "mail")]
     mail_key_file: Option<PathBuf>,
     /// The API URL for --mail sendgrid; --outbound must allow it
-    #[arg(long, value_name = "URL", default_value = "https://api.sendgrid.com/v3/mail/send")]
+    #[arg(long, value_name = "URL", default_value = SENDGRID_URL)]
     mail_url: String,
 }
 
@@ -42,6 +44,16 @@ enum Provider {
 
 impl MailFlags {
     pub fn provider(self, is_dev: bool) -> Result<Mail, Failure> {
+        let for_sendgrid = [
+            ("--mail-from", self.mail_from.is_some()),
+            ("--mail-key-file", self.mail_key_file.is_some()),
+            ("--mail-url", self.mail_url != SENDGRID_URL),
+        ];
+        for (flag, is_given) in for_sendgrid {
+            if is_given && !matches!(self.mail, Some(Provider::Sendgrid)) {
+                tracing::warn!("ignoring {flag}: it applies only to --mail sendgrid");
+            }
+        }
         match (self.mail, is_dev) {
             (Some(Provider::None), _) | (None, false) => Ok(Mail::None),
             (Some(Provider::Outbox), _) | (None, true) => Ok(Mail::Outbox),

@@ -15,7 +15,7 @@ pub fn become_owner(command: &Command) -> Result<(), Failure> {
     let data = match command {
         Command::Repair(repair) => &repair.data,
         Command::Recover(recover) => &recover.data,
-        Command::Secret(Secret::Set { data }) => data,
+        Command::Secret(Secret::Set(node)) => &node.data,
         _ => return Ok(()),
     };
     let Some((user, group)) = other_owner(data) else { return Ok(()) };

@@ -8,6 +8,7 @@ use super::table::columns;
 use super::{on_runtime, output};
 use actors::system::losses::Loss;
 use cluster::runtime::SurvivingReplica;
+use cluster::trust::file;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -17,7 +18,7 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
     let refused = |why: RecoverError| Failure::Run(why.to_string());
     let found = on_runtime(async {
         let _spinner = Spinner::start("reading the data directory and contacting the other nodes");
-        look(&asked.data).await.map_err(refused)
+        look(&asked.data, asked.source.secret_source.as_ref()).await.map_err(refused)
     })?;
     let done = match found {
         Assessment::Finished(done) => {
@@ -184,14 +185,20 @@ fn damage(losses: &[Loss]) -> String {
 
 fn outcome(done: &Done, data: &Path) -> String {
     let Done { cluster, node, aside } = done;
-    let (data, aside, secret) = (data.display(), aside.display(), data.join("secret"));
-    let secret = secret.display();
+    let (secret, data, aside) = (data.join(file::FILE), data.display(), aside.display());
+    let (flag, origin) = match file::is_encrypted(&secret) {
+        true => (
+            "--secret-source",
+            format!("holds the new secret. Put it in this node's source too: commons secret show --data {data}"),
+        ),
+        false => ("--secret-file", format!("is a copy of the new secret in {}", secret.display())),
+    };
     format!(
         "\nDone: this is {node} of cluster {cluster} now, a cluster of one node.\n\
          \n  start it         commons start --data {data}, with the usual --http and --listen\
          \n  check transfers  commons losses, which lists what was repaired and what needs a correction\
-         \n  add nodes        commons start --data EMPTY_DIR --join HOST:PORT --secret-file FILE,\
-         \n                   where FILE is a copy of the new secret in {secret}\
+         \n  add nodes        commons start --data EMPTY_DIR --join HOST:PORT {flag} FILE,\
+         \n                   where FILE {origin}\
          \n  backups          from now on need the new secret, and the one that you saved restores only earlier ones.\
          \n                   Save it away from the nodes, then: commons backup confirm --secret-file FILE\
          \n  clients          the token is unchanged; clients on other machines need the new CA certificate:\

@@ -24,15 +24,23 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
 pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Path) -> Result<(), Failure> {
+    let (new, has_source) = (new_secret(&secrets)?, secrets.vault.is_some());
     let keyring = secrets.keyring().map_err(|why| Failure::Run(why.to_string()))?;
-    let (new, before) =
-        (Secret::random(), Keyring::new(keyring.current()).map_err(|why| Failure::Run(why.to_string()))?);
+    let before = Keyring::new(keyring.current()).map_err(|why| Failure::Run(why.to_string()))?;
     let mut cluster = Cluster { address, keyring };
-    if cluster.ask(&MetaRequest::Get { newer_than: 0 }).await?.backups.last.is_some() {
+    let has_backups = cluster.ask(&MetaRequest::Get { newer_than: 0 }).await?.backups.last.is_some();
+    if has_backups && !has_source {
         keep_for_backups(cluster.keyring.current(), data)?;
     }
     let begin = Begin::new(&cluster.keyring, &new, window);
     let begun = cluster.ask(&MetaRequest::Rotate(begin)).await?;
+    if has_backups && has_source {
+        output::remark(&format!(
+            "warning: existing backups can be restored only with the old secret {}. Keep a copy for as long as you \
+             keep them. Then run commons backup confirm --secret-file FILE with the new secret, and make a new backup",
+            before.current().key_id()
+        ));
+    }
     let number = begun.rotation.as_ref().map_or(0, |rotation| rotation.number);
     // Accept both the old and the new secret, because a node may use either one by the time it is polled.
     let both = cluster.keyring.clone().with_accepted(vec![new]);
@@ -63,6 +71,19 @@ pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Pat
             Err(_) => {}
         }
     }
+}
+
+/// Returns a random secret, or for a node with a secret source the secret on its first line.
+fn new_secret(secrets: &Secrets) -> Result<Secret, Failure> {
+    let Some(vault) = &secrets.vault else { return Ok(Secret::random()) };
+    vault.next_secret(&secrets.current).cloned().ok_or_else(|| {
+        Failure::Run(format!(
+            "the first line of the secret source is {}, which this cluster uses or has used. Put the output of \
+             `commons secret new` on the first line of every node's source, and keep the current secret {} below it",
+            vault.source.first().key_id(),
+            secrets.current.key_id()
+        ))
+    })
 }
 
 /// Waits until the node refuses the old secret, which happens shortly after the meta group has retired that secret.

@@ -8,6 +8,7 @@ use super::spinner::Spinner;
 use super::{logs, node_config, output, signals};
 use crate::dev;
 use cluster::meta::Services;
+use cluster::trust::file as secrets;
 use node_egress::Reach;
 use node_server::error::StartError;
 use node_server::ingress::{IngressState, http::tls};
@@ -15,6 +16,10 @@ use node_server::recovery::remedy;
 use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
+
+/// The defaults of `--groups` and `--replication`.
+const GROUPS: u16 = 16;
+const REPLICATION: u8 = 3;
 
 /// The flags with which RocksDB is compiled on macOS. `cargo install` ignores those in `.cargo/config.toml`.
 const CXXFLAGS: [Option<&str>; 3] = [
@@ -54,8 +59,8 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             advertise: start.advertise,
             public_url: start.public_url,
             tls: start.tls_cert.zip(start.tls_key).map(|(cert, key)| tls::Files { cert, key }),
-            groups: start.groups,
-            replication: start.replication,
+            groups: start.groups.unwrap_or(GROUPS),
+            replication: start.replication.unwrap_or(REPLICATION),
             observe: *start.observe,
             mcp: start.mcp,
             join: start.join,
@@ -74,11 +79,15 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         let mut options = start.node_flags.apply(options);
         signals::end_in_time(stop.clone(), options.shutdown_delay.unwrap_or(SHUTDOWN_DELAY));
         options.engine = crate::linked::engine(&data);
+        options.secret_source = start.secret_source;
+        (options.given_groups, options.given_replication) = (start.groups, start.replication);
         options.sql_engine = crate::linked::sql_engine();
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {
                 "not needed on this machine".to_string()
+            } else if secrets::is_encrypted(&data.join(secrets::FILE)) {
+                format!("printed by commons secret token --data {}", data.display())
             } else {
                 data.join("token").display().to_string()
             };

@@ -5,6 +5,7 @@ mod node_flags;
 use actors::system::parked::ParkedRequest;
 use actors::system::{PAGE, PAGE_MAX};
 use clap::{Args, Subcommand, ValueEnum};
+use cluster::trust::source::Source;
 use node_egress::Reach;
 use node_server::ingress::http::parse_origin;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -150,9 +151,12 @@ pub struct Start {
     /// which includes its own address. Ignored once the node is a member
     #[arg(long, value_name = "N")]
     pub expect: Option<u16>,
-    /// The file that holds the cluster secret
+    /// The file that holds the cluster secret, which is copied into the data directory
     #[arg(long, value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
+    /// Read the cluster secret from this file at every start, and store neither it nor the operator token in plain text
+    #[arg(long, value_name = "FILE", conflicts_with = "secret_file")]
+    pub secret_source: Option<PathBuf>,
     /// The node's failure zone, such as a rack or an availability zone
     #[arg(long, value_name = "ZONE")]
     pub zone: Option<String>,
@@ -175,12 +179,12 @@ pub struct Start {
     /// calls. Lost replicas are replaced at a higher rate
     #[arg(long, value_name = "SIZE", value_parser = size, default_value = "5MiB", env = "COMMONS_MOVE_RATE")]
     pub move_rate: u64,
-    /// The number of Raft groups in a new cluster; only `commons restore --groups` changes it later
-    #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=1024))]
-    pub groups: u16,
-    /// The number of replicas of each group in a new cluster, once it has enough nodes
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
-    pub replication: u8,
+    /// The number of Raft groups in a new cluster; only `commons restore --groups` changes it later [default: 16]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    pub groups: Option<u16>,
+    /// The number of replicas of each group in a new cluster, once it has enough nodes [default: 3]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7))]
+    pub replication: Option<u8>,
     /// The format of log lines
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub log_format: LogFormat,
@@ -229,35 +233,45 @@ pub struct Dev {
 
 #[derive(Subcommand)]
 pub enum Secret {
-    /// Print a new secret, for the --secret-file of nodes that start with --expect
+    /// Print a new secret, for a --secret-source, or for the --secret-file of nodes that start with --expect
     New,
     /// Print the secret; anyone who has it can join the cluster as a node
-    Show {
-        /// The data directory of a node
-        #[arg(long, value_name = "DIR", default_value = "commons-data")]
-        data: PathBuf,
-    },
+    Show(NodeDirectory),
+    /// Print the operator token, which a node with --secret-source stores encrypted
+    Token(NodeDirectory),
     /// Print the CA certificate, which clients on other machines pass as --ca or COMMONS_CA
-    Ca {
-        /// The data directory of a node
-        #[arg(long, value_name = "DIR", default_value = "commons-data")]
-        data: PathBuf,
-    },
+    Ca(NodeDirectory),
     /// Change the secret of a running cluster; the old one stays valid for --window hours
     Rotate {
-        /// The data directory of a node
-        #[arg(long, value_name = "DIR", default_value = "commons-data")]
-        data: PathBuf,
+        #[command(flatten)]
+        node: NodeDirectory,
         /// How long the old secret and its CA certificate stay valid
         #[arg(long, value_name = "HOURS", default_value_t = 24)]
         window: u32,
     },
     /// Set a stopped node's secret from stdin: commons secret show | ssh OTHER commons secret set
-    Set {
-        /// The data directory of the stopped node
-        #[arg(long, value_name = "DIR", default_value = "commons-data")]
-        data: PathBuf,
-    },
+    Set(NodeDirectory),
+}
+
+#[derive(Args)]
+pub struct NodeDirectory {
+    /// The data directory of a node
+    #[arg(long, value_name = "DIR", default_value = "commons-data")]
+    pub data: PathBuf,
+    #[command(flatten)]
+    pub source: OtherSource,
+}
+
+#[derive(Args)]
+pub struct OtherSource {
+    /// For a node with --secret-source, read this file or pipe instead of the one that the node last started with
+    #[arg(long, value_name = "FILE", value_parser = secret_source)]
+    pub secret_source: Option<Source>,
+}
+
+/// Reads a source while the arguments are parsed, which is before `sudo` switches to the owner of the data directory.
+pub fn secret_source(path: &str) -> Result<Source, String> {
+    Source::read(path.as_ref()).map_err(|why| why.to_string())
 }
 
 #[derive(Args)]
@@ -275,6 +289,8 @@ pub struct Recover {
     /// The data directory of the surviving node, which must be stopped
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
+    #[command(flatten)]
+    pub source: OtherSource,
     /// Carry out the recovery; without this flag, only print the plan and what would be lost
     #[arg(long)]
     pub yes: bool,

@@ -18,7 +18,7 @@ fn documented_command_lines_parse() {
                      --public-url https://x.org/ --join b:1 --join c:1 \
                      --expect 3 --secret-file s --zone z --outbound off --groups 1024 --log-format json";
     let Ok(Command::Start(start)) = parse(start) else { panic!() };
-    assert_eq!((start.join.len(), start.groups, start.http.is_ipv6()), (2, 1024, true));
+    assert_eq!((start.join.len(), start.groups, start.http.is_ipv6()), (2, Some(1024), true));
     assert_eq!((start.outbound, start.public_url.as_deref()), (Some(Reach::Off), Some("https://x.org")));
     let Ok(Command::Dev(dev)) = parse("commons dev --nodes 3 --data d --http 127.0.0.1:8080 --listen 127.0.0.1:7070")
     else {
@@ -29,7 +29,9 @@ fn documented_command_lines_parse() {
         panic!()
     };
     assert_eq!(call.rest, ["--amount", "-5", "--visible", "{}"]);
-    let Ok(Command::Secret(Secret::Ca { data })) = parse("commons secret ca --data d") else { panic!() };
+    let Ok(Command::Secret(Secret::Ca(super::NodeDirectory { data, .. }))) = parse("commons secret ca --data d") else {
+        panic!()
+    };
     assert_eq!(data, PathBuf::from("d"));
     let Ok(Command::Parked(parked)) = parse("commons parked --service wallet --account a") else { panic!() };
     assert_eq!((parked.page.filter.service.as_str(), parked.page.limit, parked.verb.is_none()), ("wallet", 100, true));

@@ -31,8 +31,11 @@ pub struct Origin {
     #[arg(long, value_name = "ID", conflicts_with = "name")]
     cluster: Option<String>,
     /// The file with the secret that the cluster had when the backup was made
-    #[arg(long, value_name = "FILE")]
-    secret_file: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "secret_source")]
+    secret_file: Option<PathBuf>,
+    /// Like --secret-file, but the restored copy stores the secret and the operator token only encrypted
+    #[arg(long, value_name = "FILE", conflicts_with = "secret_file", value_parser = crate::args::secret_source)]
+    secret_source: Option<cluster::trust::source::Source>,
 }
 
 /// A time, and the text that it was given as.
@@ -117,11 +120,19 @@ impl Origin {
 
     pub(super) async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
         let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
-        self.restore_with(data, Changes { regroup, keeps: None }).await
+        self.restore_with(data, Changes { regroup, ..Changes::default() }).await
     }
 
     pub(super) async fn restore_with(&self, data: &Path, changes: Changes<'_>) -> Result<Restored, Failure> {
-        let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
+        let store = self.source.open()?;
+        let secrets = match (&self.secret_source, &self.secret_file) {
+            (Some(source), _) => {
+                source.check_place(data).map_err(|why| Failure::Usage(why.to_string()))?;
+                source.secrets().to_vec()
+            }
+            (None, file) => inspect::secrets(file.as_ref().expect("clap requires one of the two flags"))?,
+        };
+        let changes = Changes { source: self.secret_source.as_ref(), ..changes };
         let wanted = self.wanted();
         let restored = restore::restore(&*store, &secrets, &wanted, data, changes, &progress_bar("restoring")).await;
         let restored = restored.map_err(|error| match error {

@@ -12,6 +12,7 @@ use crate::spinner::Spinner;
 use actors::system::tables::OutboxRequest;
 use client::Client;
 use node_server::accounts::restores::api::RestoresRequest;
+use node_server::bootstrap::secret_source::operator_token;
 use node_server::bootstrap::{address, formats};
 use node_server::deadline::DEADLINE_MAX;
 use std::fs::{self, File};
@@ -113,8 +114,8 @@ impl Scratch {
     }
 
     async fn connect(&self) -> Option<Client> {
-        let (address, token) = (address::read(&self.data())?, fs::read_to_string(self.data().join("token")).ok()?);
-        Client::builder().node(address.to_string()).token(token.trim()).deadline(DEADLINE_MAX).connect().await.ok()
+        let (address, token) = (address::read(&self.data())?, operator_token(&self.data(), None).ok()?);
+        Client::builder().node(address.to_string()).token(token).deadline(DEADLINE_MAX).connect().await.ok()
     }
 
     fn command(&self) -> std::io::Result<Command> {

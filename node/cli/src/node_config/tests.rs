@@ -33,7 +33,7 @@ fn a_flag_wins_over_a_variable_which_wins_over_the_file() {
     let file = "zone = 'file'\nweight = 7\njoin = ['a:1', 'b:1']\ngroups = 4";
     let variables = [("COMMONS_ZONE", "variable"), ("COMMONS_WEIGHT", "5"), ("COMMONS_GROUPS", "")];
     let node = start("--zone flag", &variables, file);
-    assert_eq!((node.zone.as_deref(), node.weight, node.groups, node.replication), (Some("flag"), 5, 4, 3));
+    assert_eq!((node.zone.as_deref(), node.weight, node.groups, node.replication), (Some("flag"), 5, Some(4), None));
     assert_eq!(node.join, ["a:1", "b:1"]);
     assert_eq!(start("", &[("COMMONS_JOIN", "c:1, d:1\r")], file).join, ["c:1", "d:1"]);
     assert_eq!(start("--join e:1,f:1 --join g:1", &[("COMMONS_JOIN", "c:1")], file).join, ["e:1", "f:1", "g:1"]);

@@ -18,4 +18,5 @@ pub(crate) mod rediscovery;
 pub(crate) mod refused_jump;
 pub(crate) mod removed_nodes;
 pub(crate) mod restored_copies;
+pub mod secret_source;
 pub mod token;

@@ -9,7 +9,7 @@
 
 use super::regroup::Regroup;
 use crate::bootstrap::cached_meta::{self, CachedMeta};
-use crate::bootstrap::{formats, token};
+use crate::bootstrap::{formats, secret_source, token};
 use actors::clock::differed_from_wall_clock;
 use actors::env::{Env, SystemEnv};
 use backup::Progress;
@@ -20,8 +20,8 @@ use backup::store::Store;
 use cluster::meta::eviction::SKIPPED;
 use cluster::meta::{self, Backups, DataKey, LastBackup, Meta, MetaError, NodeRow, Services};
 use cluster::runtime::{CopiedReplica, SoleReplica};
-use cluster::trust::Secret;
-use cluster::trust::file::{self as secrets, Secrets};
+use cluster::trust::source::Source;
+use cluster::trust::{Keyring, Secret, file as secrets};
 use futures::StreamExt;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -74,6 +74,8 @@ pub struct Changes<'a> {
     pub regroup: Option<Regroup<'a>>,
     /// Selects the rows to restore, for a cluster from which only some are read.
     pub keeps: Option<RowFilter>,
+    /// The secret source of the new node, under which its secret and token are encrypted.
+    pub source: Option<&'a Source>,
 }
 
 fn unwritable(error: impl std::fmt::Display) -> RestoreError {
@@ -218,7 +220,7 @@ async fn build(
     backup: &Unlocked,
     route: &mut Route,
     base: Meta,
-    Changes { regroup, keeps }: Changes<'_>,
+    Changes { regroup, keeps, source }: Changes<'_>,
     draft: &Path,
     progress: Progress<'_>,
 ) -> Result<(ClusterId, NodeId), RestoreError> {
@@ -259,8 +261,7 @@ async fn build(
     }
     (meta.topology.groups, meta.topology.next_replica) = (groups, floor);
     let (cluster, node) = (ClusterId(rand::random()), renew(&mut meta, backup));
-    let secret = Secrets::new(backup.secret.clone(), Vec::new());
-    let keyring = secret.clone().keyring().map_err(unwritable)?;
+    let keyring = Keyring::new(backup.secret.clone()).map_err(unwritable)?;
     meta.data_key = DataKey::founding(backup.header.data_key, meta.active, &keyring);
     folder.settle(meta.active, cluster, node).map_err(unwritable)?;
     storage::replica::claim(&*engine, cluster, node, true).map_err(unwritable)?;
@@ -278,8 +279,7 @@ async fn build(
     let (mut log, _) = Log::open(disk, &Options::new(cluster, node).create(rand::random())).map_err(unwritable)?;
     let batch = LogBatch { appends: closed.iter().map(SoleReplica::log).collect() };
     log.append(&batch).and_then(|()| log.write_idle_marker()).map_err(unwritable)?;
-    secrets::save(&draft.join(secrets::FILE), &secret).map_err(unwritable)?;
-    token::adopt(draft, &backup.header.token).map_err(unwritable)?;
+    secret_source::write_restored(draft, &backup.secret, &backup.header.token, source).map_err(unwritable)?;
     cached_meta::save(draft, &keyring, &CachedMeta { floor, lost: false, meta }).map_err(unwritable)?;
     folder.complete().map_err(unwritable)?;
     Ok((cluster, node))
@@ -288,7 +288,8 @@ async fn build(
 /// Moves the restored files from the subdirectory `draft` up into the data directory `data`.
 fn publish(draft: &Path, data: &Path) -> io::Result<()> {
     let sync = || fs::File::open(data)?.sync_all();
-    for name in ["log", "state", secrets::FILE, token::FILE, cached_meta::FILE] {
+    let plain_token = (!secrets::is_encrypted(&draft.join(secrets::FILE))).then_some(token::FILE);
+    for name in ["log", "state", secrets::FILE, cached_meta::FILE].into_iter().chain(plain_token) {
         fs::rename(draft.join(name), data.join(name))?;
     }
     sync()?;

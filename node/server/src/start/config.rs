@@ -78,6 +78,15 @@ pub struct Options {
     /// The address of a second HTTP listener, which accepts only TLS. [`Config::tls`] then applies to this one, and
     /// [`Config::http`] is plain.
     pub https: Option<SocketAddr>,
+    /// A file outside the data directory that lists the cluster secret. The node then stores the secret and the
+    /// operator token only encrypted. It excludes [`Config::secret_file`].
+    pub secret_source: Option<PathBuf>,
+    /// The value of `--groups`, if that flag was given. The node warns if its cluster differs.
+    #[doc(hidden)]
+    pub given_groups: Option<u16>,
+    /// The same for `--replication`.
+    #[doc(hidden)]
+    pub given_replication: Option<u8>,
 }
 
 impl Options {

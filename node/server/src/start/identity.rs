@@ -1,17 +1,18 @@
 //! Gives a data directory its identity: the cluster secret, a cluster id and a node id. An empty directory gets them by
 //! creating a cluster or by joining one.
 
-use super::Config;
+use super::{Config, Options};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::waiting::Waiting;
 use crate::bootstrap::formation::{self, Formed, List};
 use crate::bootstrap::join::{self, Joined};
-use crate::bootstrap::{formats, restored_copies, token};
+use crate::bootstrap::{formats, restored_copies, secret_source, token};
 use crate::error::StartError;
 use crate::ingress::rpc;
 use crate::shutdown;
 use cluster::meta::Meta;
 use cluster::transport::{Me, Network};
+use cluster::trust::source::Source;
 use cluster::trust::{Keyring, file as secrets};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -26,7 +27,21 @@ const TOKEN_WAIT: Duration = Duration::from_secs(5);
 
 /// Returns the keyring of the cluster secret. The node that creates a cluster generates the secret, and all others must
 /// be given it.
-pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, StartError> {
+pub fn keyring(config: &Config, options: &Options, settled: bool, founds: bool) -> Result<Keyring, StartError> {
+    let data = &config.data;
+    match (&options.secret_source, &config.secret_file) {
+        (Some(_), Some(_)) => {
+            return Err(StartError::File("--secret-source", std::io::Error::other("it excludes --secret-file")));
+        }
+        (Some(source), None) => return secret_source::open(data, Source::read(source)?, settled),
+        (None, _) if !secrets::is_encrypted(&data.join(secrets::FILE)) => {}
+        // The node keeps its source without the flag, so that forgetting it never puts the secret on the disk.
+        (None, None) => {
+            let vault = secrets::load_directory(data, None)?.vault.expect("an encrypted secret file names its source");
+            return secret_source::open(data, vault.source, settled);
+        }
+        (None, Some(given)) => secret_source::leave(data, given).or_else(|e| if settled { Err(e) } else { Ok(()) })?,
+    }
     let fresh = if founds { secrets::Fresh::MayCreate } else { secrets::Fresh::MustExist };
     if let Some(given) = config.secret_file.as_ref().filter(|_| !settled) {
         // The directory has no identity yet, so a secret that an earlier attempt left there may be wrong.
@@ -58,6 +73,7 @@ pub async fn establish(
         },
     };
     let Formed::Joined(joined) = formed else {
+        secret_source::settle(&config.data, keyring, None)?;
         folder.settle(formats::known().newest, ClusterId(StdRng::from_os_rng().random()), NodeId(1))?;
         return Ok(None);
     };
@@ -65,8 +81,9 @@ pub async fn establish(
     tracing::info!(%cluster, %node, "this node was admitted to the cluster");
     let (active, floor) = (meta.active, meta.topology.next_replica);
     let cached = CachedMeta { floor, lost: false, meta };
+    secret_source::settle(&config.data, keyring, Some(&cached.meta))?;
     // All nodes of a cluster accept the same token.
-    token::adopt(&config.data, &token).map_err(|e| StartError::File("the token", e))?;
+    token::keep(&config.data, keyring, &token).map_err(|e| StartError::File("the token", e))?;
     // The metadata is saved before the identity, so that a joined node with an identity always has its cluster's
     // metadata.
     cached_meta::save(&config.data, keyring, &cached)
@@ -86,7 +103,7 @@ pub async fn fetch_lost_token(
     keyring: &Keyring,
 ) -> Result<(), StartError> {
     let others: Vec<_> = meta.nodes.iter().filter(|row| row.node != me.node).map(|row| [row.listen.clone()]).collect();
-    if others.is_empty() || !matches!(config.data.join(token::FILE).try_exists(), Ok(false)) {
+    if others.is_empty() || !token::is_missing(&config.data, keyring) {
         return Ok(());
     }
     for address in &others {
@@ -94,7 +111,7 @@ pub async fn fetch_lost_token(
             && joined.cluster == me.cluster
         {
             tracing::warn!("the operator token was missing, so it was fetched from another node");
-            return token::adopt(&config.data, &joined.token).map_err(|e| StartError::File("the token", e));
+            return token::keep(&config.data, keyring, &joined.token).map_err(|e| StartError::File("the token", e));
         }
     }
     Ok(())

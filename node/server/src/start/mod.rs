@@ -14,6 +14,7 @@ mod budget;
 mod config;
 mod engines;
 mod identity;
+mod ignored_flags;
 mod memory;
 mod open_files;
 mod own_name;
@@ -118,6 +119,7 @@ async fn stages(
     if !own_name::resolves(&config.advertised(), config.listen, stop.clone()).await? {
         return Ok(());
     }
+    let given = ignored_flags::Given::of(&config, &options, folder.identity().is_some());
     let cached =
         identity::establish(&mut folder, cached, expected, &config, &keyring, &listeners.rpc, stop.clone()).await?;
     let Some(identity) = folder.identity() else {
@@ -144,7 +146,7 @@ async fn stages(
         None if identity.node != NodeId(1) => 2,
         None => identity.complete.into(),
     };
-    let token = token::load_for_start(&config.data, nodes).map_err(|e| StartError::File("the token", e))?;
+    let token = token::load_for_start(&config.data, &keyring, nodes).map_err(|e| StartError::File("the token", e))?;
     refuse_duplicate(identity, cached.as_ref(), &config, &keyring).await?;
     if cached.as_ref().is_some_and(|cached| restored_copies::is_lone_copy(&cached.meta)) {
         identity::refuse_other_copies(identity, &config, &keyring, &listeners.rpc).await?;
@@ -153,6 +155,7 @@ async fn stages(
     let Some((folder, opened)) = opened else { return Ok(()) };
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
+    given.warn_when_registered(&node.member);
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     if let Some(engine) = &options.sql_engine {
         engine.0.set_memory_budget(budget.memory_bytes);
@@ -199,7 +202,7 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     let expect = config.expect.filter(|_| !has_identity);
     let expected = expect.map(|nodes| List::of(nodes, &config.join, &config.advertised())).transpose()?;
     let creates_cluster = !has_identity && expected.as_ref().map_or(config.join.is_empty(), List::is_alone);
-    let keyring = identity::keyring(config, has_identity, creates_cluster)?;
+    let keyring = identity::keyring(config, options, has_identity, creates_cluster)?;
     // An interrupted join may have left metadata in a directory without an identity. It is ignored.
     let cached = if has_identity { cached_meta::load(&config.data, &keyring)? } else { None };
     // The ports are bound first, because a node that cannot be reached need not open its engines.

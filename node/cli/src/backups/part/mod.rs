@@ -257,7 +257,7 @@ impl Restorer<'_> {
         // The scratch node must not write rows that this cluster would misread.
         scratch.format = scratch.format.min(self.lock.format);
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
-        let changes = Changes { regroup: None, keeps: Some(self.owned_pieces().filter()) };
+        let changes = Changes { keeps: Some(self.owned_pieces().filter()), ..Changes::default() };
         let restored = fixed.as_ref().unwrap_or(self.origin).restore_with(&scratch.data(), changes).await?;
         let (point_ns, cluster) = (restored.point_ns, restored.manifest.cluster);
         let (mut counts, lapsed) = (BTreeMap::<(String, String), u64>::new(), point_ns + 1..=SystemEnv.wall_ns());

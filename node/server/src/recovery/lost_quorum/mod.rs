@@ -21,6 +21,7 @@ use actors::system::losses::offline::RecoveredGroups;
 use cluster::meta::{self, BackupHealth, DataKey, Meta, MetaError, Origin};
 use cluster::runtime::{CopiedReplica, Fatal, OpenError, SoleReplica, SurvivingReplica, surviving_replicas};
 use cluster::trust::file::{self as secrets, FILE, Secrets};
+use cluster::trust::source::Source;
 use cluster::trust::{Keyring, Secret};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -101,8 +102,8 @@ pub struct Plan {
     pub others: Vec<Other>,
     /// The cluster's data key. The new cluster keeps it, because stored replies are encrypted with it.
     data_key: [u8; 32],
-    /// The id of the old cluster's secret.
-    old_secret: String,
+    /// The old cluster's secrets. The new secret is stored in the same form.
+    secrets: Secrets,
     engine: Arc<dyn Engine>,
 }
 
@@ -115,8 +116,8 @@ pub struct Done {
 }
 
 /// Determines what can be recovered, and whether a recovery is warranted. It changes nothing that a normal start would
-/// not change.
-pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
+/// not change. `source` replaces the secret source that the directory names.
+pub async fn look(data: &Path, source: Option<&Source>) -> Result<Assessment, RecoverError> {
     if !data.is_dir() {
         return Err(RecoverError::NoNode(data.to_path_buf()));
     }
@@ -125,7 +126,7 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     if let Some(aside) = folder.recovered() {
         return Ok(Assessment::Finished(Done { cluster: me.cluster, node: me.node, aside: aside.to_path_buf() }));
     }
-    let keyring = secrets::init(data, None, secrets::Fresh::MustExist).map_err(StartError::from)?.keyring();
+    let keyring = secrets::load_directory(data, source).map_err(StartError::from)?.keyring();
     let keyring = keyring.map_err(StartError::from)?;
     let cached = cached_meta::load(data, &keyring).map_err(StartError::from)?;
     if cached.as_ref().is_some_and(|cached| cached.lost) {
@@ -146,8 +147,8 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     }
     // Decrypt the data key before reporting that a recovery is possible. Without it, stored data cannot be decrypted.
     let data_key = meta.data_key.open(&keyring).map_err(StartError::from)?;
-    let (data, old_secret) = (data.to_path_buf(), keyring.current().key_id().to_string());
-    Ok(Assessment::Possible(Box::new(Plan { data, folder, me, meta, survivors, others, data_key, old_secret, engine })))
+    let (data, secrets) = (data.to_path_buf(), keyring.secrets());
+    Ok(Assessment::Possible(Box::new(Plan { data, folder, me, meta, survivors, others, data_key, secrets, engine })))
 }
 
 /// Reads the surviving replicas from the log and the state engine, and closes the log again.
@@ -206,13 +207,14 @@ impl Plan {
         let mut meta = self.meta.clone();
         let floor = meta.topology.next_replica;
         let (cluster, node) = (ClusterId(random.random()), meta::recover::alone(&mut meta, self.me.node));
-        let new = Secrets::new(Secret::random(), Vec::new());
+        let new = self.secrets.with(Secret::random(), Vec::new());
         let keyring: Keyring = new.clone().keyring().map_err(StartError::from)?;
         meta.data_key = DataKey::founding(self.data_key, meta.active, &keyring);
         // The operator has not seen the new secret, so `doctor` reports the first backup that needs it.
         let saved = Some(meta.backup_health.saved_secret.clone()).filter(|saved| !saved.is_empty());
         let origin = Origin { cluster: self.me.cluster.to_string(), made_ns: SystemEnv.wall_ns(), recovered: true };
-        meta.backup_health = BackupHealth::of_new_cluster(origin, saved.unwrap_or_else(|| self.old_secret.clone()));
+        let saved = saved.unwrap_or_else(|| self.secrets.current.key_id().to_string());
+        meta.backup_health = BackupHealth::of_new_cluster(origin, saved);
         let draft = self.folder.draft()?;
         let (heirs, losses) = self.copy(&draft.state(), cluster, node, &meta, services)?;
         let options = Options::new(cluster, node).create(random.random());

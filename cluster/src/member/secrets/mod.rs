@@ -1,12 +1,14 @@
 //! Follows a rotation of the cluster secret. On the meta leader it also advances the rotation from phase to phase
 //! (P19).
 
+mod sources;
+
 use super::{MemberState, now_ns};
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{Meta, rewrap};
 use crate::transport::RejectionRecord;
-use crate::trust::Keyring;
 use crate::trust::rotation::{self, Begin, FollowError, Phase, Rotation};
+use crate::trust::{Keyring, Secret};
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
@@ -51,6 +53,12 @@ pub(super) async fn follow(inner: Arc<MemberState>) {
             inner.advance(&keyring, &meta).await;
             continue;
         };
+        // A secret that the rotation does not know may be from a later one that this node has missed. It is kept until
+        // the node has registered, and so knows the current meta.
+        let is_foreign = |secret: &Secret| ![rotation.from, rotation.to].contains(&secret.key_id());
+        if inner.registered.borrow().is_err() && keyring.secrets().all().any(is_foreign) {
+            continue;
+        }
         let at = Some((rotation.number, rotation.phase));
         match inner.step(&keyring, rotation, &meta) {
             Ok(true) => {
@@ -116,6 +124,14 @@ impl MemberState {
         let Some(keyring) = self.network.keyring() else {
             return MetaResponse::Refused("this node runs without a cluster secret".into());
         };
+        let meta = self.current_meta();
+        if !self.leads_meta() {
+            return self.redirect();
+        }
+        let is_repeated = meta.rotation.as_ref().is_some_and(|rotation| rotation.to == asked.to);
+        if !is_repeated && let Err(why) = self.check_sources(&meta, &asked).await {
+            return MetaResponse::Refused(why);
+        }
         let begun = self.update(move |meta| rotation::begin(&mut meta.rotation, asked, keyring, now_s()));
         begun.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
     }
