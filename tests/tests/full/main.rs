@@ -3,6 +3,7 @@
 mod actors;
 mod applications;
 mod backups;
+mod clones;
 mod diagnosis;
 mod forty_days;
 mod package;
