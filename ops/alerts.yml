@@ -240,8 +240,8 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has lost acknowledged writes, as when its disks are rolled back"
-          description: "`commons doctor` gives the command that recovers them from the log archive."
+          summary: "{{ $labels.job }} has lost acknowledged writes through a rollback of its disks, or a clone shares its backups"
+          description: "`commons doctor` gives the remedy for each cause."
 
       - alert: CommonsPaused
         expr: max by (job) (commons_paused) == 1

@@ -36,6 +36,8 @@ endpoints! {
     V5 "FailBackup": FailBackupRequest => BackupsRecorded;
     V5 "ConfirmBackups": ConfirmBackupsRequest => BackupsRecorded;
     V6 "ReadBackupBatch": ReadBackupBatchRequest => BackupBatch;
+    V7 "ClaimBackups": ClaimBackupsRequest => BackupClaim;
+    V7 "CheckClaims": CheckClaimsRequest => BackupHistory;
 }
 
 /// Something that calls these endpoints: a client, or a node itself.
@@ -55,7 +57,7 @@ wire::api_types! {
     pub struct BackupCut {
         /// The id of the snapshot.
         pub cut: String,
-        /// The id of the cluster.
+        /// The id of the cluster, or of its history if that has forked.
         pub cluster: String,
         /// When the snapshot was taken, in nanoseconds since 1970.
         pub taken_ns: i64,
@@ -72,6 +74,37 @@ wire::api_types! {
         pub rebuilds: u64,
         /// Where the cluster came from, if it was restored or recovered.
         pub origin: Option<BackupOrigin>,
+        /// The history that must be claimed before the snapshot is stored. It is missing before format 7.
+        pub history: Option<BackupHistory>,
+    }
+
+    /// The id under which a cluster stores its backups. It is the cluster's id until the cluster forks, which it does
+    /// when it finds the backups of another copy of itself.
+    pub struct BackupHistory {
+        /// The id.
+        pub id: String,
+        /// The id before the last fork, or an empty string.
+        pub forked_from: String,
+        /// When the cluster forked, in nanoseconds since 1970.
+        pub forked_ns: i64,
+    }
+
+    /// Issues a claim. The caller stores it beside the backups, where it shows other copies of the cluster that this
+    /// one has written there.
+    pub struct ClaimBackupsRequest {}
+
+    /// A claim that the cluster has recorded.
+    pub struct BackupClaim {
+        /// The name of its file.
+        pub name: String,
+    }
+
+    /// Returns the cluster's history. The cluster first forks if it has not issued one of these claims.
+    pub struct CheckClaimsRequest {
+        /// The history to which the claims belong. They are ignored unless it is the current one.
+        pub history: String,
+        /// The names of the claims.
+        pub claims: Vec<String>,
     }
 
     /// The cluster from which another was restored or recovered.

@@ -2,14 +2,14 @@
 //! a few megabytes in memory at a time.
 
 use crate::api::{
-    BackupChunk, BackupCut, BackupGroup, BackupOrigin, BeginBackupRequest, Cluster, EndBackupRequest,
+    BackupChunk, BackupCut, BackupGroup, BackupOrigin, BeginBackupRequest, CUT_GONE, Cluster, EndBackupRequest,
     ReadBackupBatchRequest, ReadBackupRequest,
 };
 use crate::keys::hash;
 use crate::manifest::{CHUNKS, Chunk, Group, LogPosition, MANIFESTS, Manifest, RUNNING};
 use crate::store::Store;
 use crate::transfer::{self, Window};
-use crate::{Error, Progress, read};
+use crate::{Error, Progress, history, read};
 use cluster::meta::Origin;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -87,6 +87,7 @@ async fn copy_and_commit<C: Cluster>(
         let cut = cluster.call(BeginBackupRequest::default()).await?;
         let end = EndBackupRequest::default().cut(cut.cut.clone());
         let committed = async {
+            claim(cluster, store, &cut).await?;
             let manifest = copier.copy(cut, &stored).await?;
             *may_have_manifest = true;
             commit(store, &manifest, marker).await.map(|()| manifest)
@@ -104,6 +105,16 @@ async fn copy_and_commit<C: Cluster>(
                 }
             }
         }
+    }
+}
+
+/// Fails if the cut must not be stored under its id, because the cluster has forked. The next cut has the new id.
+async fn claim<C: Cluster>(cluster: &C, store: &dyn Store, cut: &BackupCut) -> Result<(), Error> {
+    let Some(of_cut) = &cut.history else { return Ok(()) };
+    let joined = history::join(cluster, store, of_cut.clone()).await?;
+    match joined.id == of_cut.id && history::claim(cluster, store, &joined.id).await? {
+        true => Ok(()),
+        false => Err(CUT_GONE.refuse(format!("another copy of this cluster writes to {store}")).into()),
     }
 }
 
@@ -153,11 +164,12 @@ impl<C: Cluster> Copier<'_, C> {
         let reads = stream::iter(reads).buffer_unordered(CONCURRENCY).try_collect::<BTreeMap<u64, Group>>();
         let (groups, uploaded) = futures::join!(reads, self.upload(queue));
         let groups = uploaded.and(groups)?;
-        let BackupCut { cluster, taken_ns, secret, header, entries, rebuilds, origin, .. } = cut;
+        let BackupCut { cluster, taken_ns, secret, header, entries, rebuilds, origin, history, .. } = cut;
+        let fork = history.and_then(|history| history.fork());
         let origin = origin.map(|BackupOrigin { cluster, made_ns, recovered }| Origin { cluster, made_ns, recovered });
         let log = (entries > 0).then_some(LogPosition { entries, rebuilds });
         let (name, groups) = (self.options.name.clone(), groups.into_values().collect());
-        Ok(Manifest { name, cluster, taken_ns, secret, header, groups, origin, log })
+        Ok(Manifest { name, cluster, taken_ns, secret, header, groups, origin, fork, log })
     }
 
     /// Reads the chunks of a group, and sends the new ones to `uploads`.

@@ -36,6 +36,8 @@ pub enum Error {
     OtherSecret { name: String, needed: String, given: String },
     #[error("backup {0} was abandoned, because `commons backup prune` treated it as interrupted")]
     Abandoned(String),
+    #[error("cannot remove the backups of {cluster}: {why}")]
+    NotRemoved { cluster: String, why: String },
 }
 
 impl Error {

@@ -1,5 +1,6 @@
 //! Whether a cluster's backups could be restored. The answer is kept in the cluster's metadata, so every node knows it.
 
+use crate::api::BackupHistory;
 use crate::manifest::MANIFESTS;
 use crate::store::Store;
 use crate::{Error, read};
@@ -99,12 +100,17 @@ pub async fn holds(store: &dyn Store, backup: &ScheduledBackup) -> Result<bool, 
 }
 
 /// Returns whether the store has neither the cluster's last scheduled backup nor a later one. If a later backup exists,
-/// the scheduled one may simply have been pruned.
-pub async fn has_lost(store: &dyn Store, cluster: &str, last: &ScheduledBackup, now_ns: i64) -> Result<bool, Error> {
-    if holds(store, last).await? {
+/// the scheduled one may simply have been pruned. So may one from before a fork, by the other copy of the cluster.
+pub async fn has_lost(
+    store: &dyn Store,
+    history: &BackupHistory,
+    last: &ScheduledBackup,
+    now_ns: i64,
+) -> Result<bool, Error> {
+    if last.taken_ns < history.forked_ns || holds(store, last).await? {
         return Ok(false);
     }
-    match read::newest(store, cluster, now_ns).await {
+    match read::newest(store, &history.id, now_ns).await {
         Err(error @ Error::Store(_)) => Err(error),
         newest => Ok(!newest.is_ok_and(|newest| newest.taken_ns >= last.taken_ns)),
     }

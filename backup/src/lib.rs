@@ -10,6 +10,7 @@
 //! | [`create`], [`prune`] | Adding a backup to a store, and removing old ones. |
 //! | [`read`] | Listing, verifying and decrypting backups. |
 //! | [`archive`] | The archived log, and restoring to a point in time. |
+//! | [`history`] | Keeping the backups of a cluster apart from those of its clones. |
 //! | [`health`] | What a cluster records about failed, misplaced and undecryptable backups. |
 //! | [`manifest`], `chunk`, `keys` | The stored format. |
 //! | [`store`], `transfer` | Directories and S3 buckets, and moving many files at once. |
@@ -21,6 +22,7 @@ pub mod create;
 pub mod cut;
 mod error;
 pub mod health;
+pub mod history;
 mod keys;
 pub mod manifest;
 pub mod prune;

@@ -6,7 +6,8 @@
 //! | `chunks/NAME/HASH` | A chunk that the backup `NAME` wrote. Later backups refer to it while it is unchanged. |
 //! | `running/NAME` | Marks a backup that is being written, or was interrupted. |
 //! | `log/` | The log archive. |
-//! | `lost-writes/` | Records of archived writes that a cluster has lost. |
+//! | `claims/` | The latest claims of each history. |
+//! | `lost-writes/` | Records of forks, and of archived writes that a cluster has lost. |
 
 use crate::Error;
 use crate::keys::hash;
@@ -17,6 +18,8 @@ use wire::Bytes;
 pub(crate) const MANIFESTS: &str = "manifests";
 pub(crate) const CHUNKS: &str = "chunks";
 pub(crate) const RUNNING: &str = "running";
+pub(crate) const CLAIMS: &str = "claims";
+pub(crate) const LOST_WRITES: &str = "lost-writes";
 
 /// The suffix in the name of a backup that was made only because the log archive had a gap.
 pub const AFTER_GAP: &str = "-gap";
@@ -31,7 +34,7 @@ const CLOCK_TOLERANCE_NS: i64 = 600 * 1_000_000_000;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
     pub name: String,
-    /// The id of the cluster.
+    /// The id of the cluster, or of its [history](crate::history) if that has forked.
     pub cluster: String,
     /// The point in time that the backup represents, in nanoseconds since 1970.
     pub taken_ns: i64,
@@ -44,9 +47,23 @@ pub struct Manifest {
     /// The cluster from which this one was restored or recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
+    /// The fork with which the history began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fork: Option<Fork>,
     /// The log position from which the archive is replayed on top of this backup. It is missing before format 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogPosition>,
+}
+
+/// Says that a cluster has left its [history](crate::history) to another copy of itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fork {
+    /// The new id.
+    pub history: String,
+    /// The former id, under which the other copy writes, and which has the backups from before the fork.
+    pub from: String,
+    /// When the cluster noticed the other copy, in nanoseconds since 1970. It is a whole number of milliseconds.
+    pub noticed_ns: i64,
 }
 
 /// The position of a snapshot or restore point in the cluster's history.
@@ -93,6 +110,17 @@ pub struct Header {
     pub data_key: [u8; 32],
 }
 
+impl Fork {
+    /// Says where the history came from.
+    pub fn lineage(&self) -> String {
+        format!("split from {:.8} at {}, because of a clone or rolled-back disks", self.from, second(self.noticed_ns))
+    }
+}
+
+fn second(ns: i64) -> wire::Rfc3339 {
+    wire::Rfc3339(ns.saturating_sub(ns.rem_euclid(1_000_000_000)))
+}
+
 impl Chunk {
     pub(crate) fn path(&self) -> String {
         format!("{CHUNKS}/{}/{}", self.backup, self.hash)
@@ -106,13 +134,15 @@ impl Manifest {
 
     /// Says how this backup's cluster is related to those of the `others`, so that a copy is not taken for the original.
     pub fn lineage<'a>(&self, others: impl IntoIterator<Item = &'a Manifest>) -> Option<String> {
+        if let Some(fork) = &self.fork {
+            return Some(fork.lineage());
+        }
         let Some(Origin { cluster, made_ns, recovered }) = &self.origin else {
             let mut origins = others.into_iter().filter_map(|other| other.origin.as_ref());
             return origins.any(|origin| origin.cluster == self.cluster).then(|| "the original".into());
         };
         let how = if *recovered { "recovered" } else { "restored" };
-        let when = wire::Rfc3339(made_ns.saturating_sub(made_ns.rem_euclid(1_000_000_000)));
-        Some(format!("{how} from {cluster:.8} at {when}"))
+        Some(format!("{how} from {cluster:.8} at {}", second(*made_ns)))
     }
 
     /// The size of all its chunks.

@@ -2,7 +2,10 @@
 //! being written.
 
 use crate::archive::Catalog;
-use crate::manifest::{AFTER_GAP, CHUNKS, LogPosition, MANIFESTS, RUNNING, is_future, is_name};
+use crate::archive::layout::LOG;
+use crate::cut::Agent;
+use crate::history::{self, SILENCE_NS};
+use crate::manifest::{AFTER_GAP, CHUNKS, Fork, LOST_WRITES, LogPosition, MANIFESTS, RUNNING, is_future, is_name};
 use crate::store::Store;
 use crate::{Error, read, transfer};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,18 +39,84 @@ pub struct Pruned {
     pub running: Vec<String>,
     /// Backups that are dated in the future. They stay, and do not count among those to keep.
     pub future: Vec<String>,
+    /// Old backups that stay, because another copy of their cluster may need them.
+    pub shared: Vec<String>,
+}
+
+/// The backups that may also belong to another copy of a cluster: those that were taken before a time.
+struct Shared {
+    cluster: String,
+    before_ns: i64,
 }
 
 /// Removes old backups and unused chunks. It removes nothing if a manifest is unreadable, or if a backup that would be
 /// kept is missing a chunk.
 pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error> {
-    // The manifests are listed first, so that all their chunks are in the listing that follows.
+    prune_listed(store, read::complete(store).await?, Vec::new(), options).await
+}
+
+/// Like [`prune`], but removes only backups of the agent's own history, whatever `options.cluster` is. It keeps those
+/// from before `started_ns`. A node that has just started passes that time, because it may be a clone whose original
+/// has yet to write to the store.
+pub async fn prune_own(
+    agent: &Agent,
+    store: &dyn Store,
+    options: &Options,
+    started_ns: Option<i64>,
+) -> Result<Pruned, Error> {
+    // The claims are checked after this listing, so they show whether another copy has made one of these backups.
     let names = read::complete(store).await?;
+    let joined = agent.join(store).await?;
+    let shared = joined.clone().zip(started_ns).map(|(history, before_ns)| Shared { cluster: history.id, before_ns });
+    let cluster = Some(joined.unwrap_or_else(|| agent.first_history()).id);
+    prune_listed(store, names, shared.into_iter().collect(), &Options { cluster, ..options.clone() }).await
+}
+
+/// Removes the manifests, the archived log and the fork of the one cluster whose id begins with `prefix`, and returns the
+/// names of its backups. Pruning then frees their chunks.
+pub async fn remove_cluster(store: &dyn Store, prefix: &str, now_ns: i64) -> Result<Vec<String>, Error> {
+    let refused = |why: String| Error::NotRemoved { cluster: prefix.into(), why };
+    let (backups, forks) = (read::readable(store).await?, Fork::list(store).await?);
+    let ids = backups.iter().map(|backup| &backup.cluster).chain(forks.iter().map(|fork| &fork.history));
+    let matching: BTreeSet<&String> = ids.filter(|id| id.starts_with(prefix)).collect();
+    let cluster = match Vec::from_iter(matching)[..] {
+        [cluster] => cluster,
+        [] => return Err(Error::UnknownCluster { store: store.to_string(), cluster: prefix.into() }),
+        _ => return Err(refused("the ids of several clusters begin like that".into())),
+    };
+    let (own, others): (Vec<_>, Vec<_>) = backups.iter().partition(|backup| backup.cluster == *cluster);
+    if others.is_empty() {
+        return Err(refused(format!("{store} would have no backup left")));
+    }
+    if let Some(fork) = forks.iter().find(|fork| fork.from == *cluster && fork.keeps_backups(now_ns)) {
+        let (other, path) = (&fork.history, fork.path());
+        return Err(refused(format!("they include the earlier backups of {other}. To give those up, delete {path}")));
+    }
+    if history::claims(store, cluster).await?.iter().any(|claim| claim.ns.abs_diff(now_ns) < SILENCE_NS as u64) {
+        return Err(refused(format!("it has written to {store} in the last five minutes, so it may be running")));
+    }
+    // The manifests go last, so that the command can be repeated if it is interrupted.
+    for folder in [LOG, LOST_WRITES] {
+        transfer::delete(store, store.sizes(&format!("{folder}/{cluster}")).await?.into_keys().collect()).await?;
+    }
+    transfer::delete(store, own.iter().map(|backup| format!("{MANIFESTS}/{}", backup.name)).collect()).await?;
+    Ok(own.into_iter().map(|backup| backup.name.clone()).collect())
+}
+
+/// Prunes among the backups in `names`. They are listed first, so that all their chunks are in the listing that follows.
+async fn prune_listed(
+    store: &dyn Store,
+    names: BTreeSet<String>,
+    mut shared: Vec<Shared>,
+    options: &Options,
+) -> Result<Pruned, Error> {
+    let forks = Fork::list(store).await?.into_iter().filter(|fork| fork.keeps_backups(options.now_ns));
+    shared.extend(forks.map(|fork| Shared { cluster: fork.from, before_ns: fork.noticed_ns }));
     // List the chunks before the markers are checked below. A backup that begins after that check writes none of the
     // listed chunks.
     let mut unused = store.sizes(CHUNKS).await?;
     unused.retain(|path, _| is_chunk(path));
-    let mut pruned = expired(store, &names, &unused, options).await?;
+    let mut pruned = expired(store, &names, &unused, &shared, options).await?;
     for name in &pruned.removed {
         store.delete(&format!("{MANIFESTS}/{name}")).await?;
     }
@@ -108,6 +177,7 @@ async fn expired(
     store: &dyn Store,
     names: &BTreeSet<String>,
     stored: &BTreeMap<String, u64>,
+    shared: &[Shared],
     options: &Options,
 ) -> Result<Pruned, Error> {
     let mut clusters: BTreeMap<String, Vec<_>> = BTreeMap::new();
@@ -119,7 +189,7 @@ async fn expired(
     }
     clusters.retain(|cluster, _| options.cluster.as_ref().is_none_or(|only| only == cluster));
     let mut pruned = Pruned::default();
-    for mut backups in clusters.into_values() {
+    for (cluster, mut backups) in clusters {
         backups.sort();
         let future = backups.split_off(backups.partition_point(|(taken_ns, ..)| !is_future(*taken_ns, options.now_ns)));
         pruned.future.extend(future.into_iter().map(|(_, name, ..)| name));
@@ -138,7 +208,12 @@ async fn expired(
         for earliest in positions {
             backups.pop_if(|(_, _, log, _)| position(log) > Some(earliest));
         }
-        pruned.removed.extend(backups.into_iter().map(|(_, name, ..)| name));
+        for (taken_ns, name, ..) in backups {
+            match shared.iter().any(|shared| shared.cluster == cluster && taken_ns < shared.before_ns) {
+                true => pruned.shared.push(name),
+                false => pruned.removed.push(name),
+            }
+        }
     }
     Ok(pruned)
 }

@@ -8,6 +8,7 @@ import hashlib
 import json
 import os
 import random
+import shutil
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -131,6 +132,28 @@ class Backup(PeerTest):
             found = base64.b64decode(restored.call("space/Read", name=f"f{number}")["object"]["data"])
             expected = content(number, int(number in changed))
             self.assertEqual(hashlib.sha256(found).digest(), hashlib.sha256(expected).digest())
+
+    def test_a_clone_prunes_none_of_the_backups_of_its_original(self):
+        original, location = self.start_in(self.folder / "production"), "s3://backups/cloned"
+        shared = self.done(original, "backup", "create", "--to", location)["name"]
+        original.stop()
+        shutil.copytree(original.data, self.folder / "clone")
+        original.start()
+        nodes, newest = [self.start_in(self.folder / "clone"), original], {}
+        for amount, node in enumerate(nodes * 2, 1):
+            node.call("wallet/Credit", amount=amount, reference="gift")
+            newest[node] = self.done(node, "backup", "create", "--to", location)
+        self.done(original, "backup", "prune", "--from", location, "--keep", "1")
+        names = {backup["name"] for backup in self.done(original, "backup", "list", "--from", location)["backups"]}
+        self.assertLessEqual({shared, *(backup["name"] for backup in newest.values())}, names)
+        for node, balance in zip(nodes, ["4", "6"], strict=True):
+            data, cluster = self.folder / f"restored-{balance}", newest[node]["cluster"]
+            restore = ["restore", "--from", location, "--data", data, "--secret-file", node.data / "secret"]
+            code, _, errors, _ = self.commons(node, *restore)
+            self.assertEqual(code, 1)
+            self.assertIn(cluster, errors)
+            self.done(node, *restore, "--cluster", cluster)
+            self.assertEqual(self.start_in(data).call("wallet/Balance")["balance"], balance)
 
     def test_the_schedule_uses_the_settings(self):
         location = "s3://backups/scheduled"

@@ -2,14 +2,14 @@
 
 use super::layout::{Chain, LOG, MS, PartName, SKEW_NS, Span};
 use super::{Route, successor};
-use crate::manifest::{Manifest, is_future};
+use crate::manifest::{Fork, Manifest, is_future};
 use crate::store::{File, Store};
 use crate::{Error, read};
 use std::collections::BTreeMap;
 use wire::Rfc3339;
 
 /// The longest time between two restore points while archiving works. An idle cluster stores one every minute.
-const USUAL_DISTANCE_NS: i64 = 130_000 * MS;
+pub(super) const USUAL_DISTANCE_NS: i64 = 130_000 * MS;
 
 /// What to restore. The default is the newest restore point.
 #[derive(Clone, Debug, Default)]
@@ -234,6 +234,14 @@ impl Range {
     }
 }
 
+/// Fails if a cluster has left the history of `newest`, and has no backup yet. The newest data may then be a clone's.
+async fn refuse_forked(store: &dyn Store, newest: &Manifest) -> Result<(), Error> {
+    let Manifest { cluster, name, .. } = newest;
+    let Some(fork) = Fork::list(store).await?.into_iter().find(|fork| fork.from == *cluster) else { return Ok(()) };
+    let clusters = format!("{cluster} (newest backup {name}), {} ({}; no backup yet)", fork.history, fork.lineage());
+    Err(Error::SeveralClusters { store: store.to_string(), clusters })
+}
+
 /// Chooses the backup and the point to restore. It fails if the store has several clusters, unless `wanted` selects one
 /// or one has replaced the others.
 pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<Route, Error> {
@@ -249,6 +257,9 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
             newest => newest?,
         },
     };
+    if wanted.name.is_none() && wanted.cluster.is_empty() {
+        refuse_forked(store, &newest).await?;
+    }
     if wanted.name.is_some() && wanted.at_ns.is_none() {
         let point_ns = whole_ms(newest.taken_ns);
         return Ok(Route { manifest: newest, point_ns, warnings: Vec::new(), parts: Vec::new() });
@@ -267,7 +278,9 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
     }
     let next = ranges.iter().map(Range::start_ns).find(|start_ns| *start_ns > at_ns).map(Rfc3339);
     let Some(mut route) = catalog.route(&backups, at_ns) else {
-        return Err(refused(format!("the earliest is {}", next.unwrap_or(Rfc3339(newest.taken_ns)))));
+        let earlier = newest.fork.as_ref().map(|fork| format!(". For earlier times, use --cluster {}", fork.from));
+        let earliest = next.unwrap_or(Rfc3339(newest.taken_ns));
+        return Err(refused(format!("the earliest is {earliest}{}", earlier.unwrap_or_default())));
     };
     let (point, is_covered) =
         (Rfc3339(route.point_ns), |range: &Range| (range.start_ns()..=range.end_ns()).contains(&at_ns));

@@ -1,14 +1,13 @@
 //! Records that a cluster has lost writes which its archive still holds, as when its disks are rolled back.
 //!
 //! Each record is a file `lost-writes/CLUSTER/TIME` in the store, where it outlasts restarts and further rollbacks. The
-//! operator accepts the loss by deleting the file.
+//! operator accepts the loss by deleting the file. From format 7 on, a cluster records a [fork](crate::history) instead.
 
 use super::layout::MS;
 use crate::Error;
+use crate::manifest::LOST_WRITES;
 use crate::store::Store;
 use wire::Rfc3339;
-
-const FOLDER: &str = "lost-writes";
 
 /// One loss of writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,12 +25,12 @@ impl LostWrites {
              Delete this file to accept the loss.\n",
             Rfc3339(point_ns)
         );
-        store.put(&format!("{FOLDER}/{cluster}/{}", point_ns / MS), text.into()).await
+        store.put(&format!("{LOST_WRITES}/{cluster}/{}", point_ns / MS), text.into()).await
     }
 
     /// Returns the losses of a cluster that the operator has not accepted.
     pub async fn list(store: &dyn Store, cluster: &str) -> Result<Vec<LostWrites>, Error> {
-        let paths = store.sizes(&format!("{FOLDER}/{cluster}")).await?.into_keys();
+        let paths = store.sizes(&format!("{LOST_WRITES}/{cluster}")).await?.into_keys();
         let parse = |path: String| {
             let point_ns = path.rsplit('/').next()?.parse::<i64>().ok()?.checked_mul(MS)?;
             Some(LostWrites { point_ns, path })

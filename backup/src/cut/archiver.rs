@@ -4,14 +4,15 @@
 //! writes before their memory for that runs out. If they have to drop entries, the current chain (an unbroken series of
 //! archived entries) ends. A new chain begins at once, and the archiver reports that it needs a new backup as its base.
 
+use super::claimant::Claimant;
 use super::holder::lock;
 use super::points::{EntriesRequest, Point};
 use super::released_text::{self, MISSING_FILE};
 use super::{Agent, Mutant, PAUSE_MAX, PeerRequest, Snapshots};
 use crate::Error;
+use crate::archive::Catalog;
 use crate::archive::bases::Bases;
 use crate::archive::layout::{self, Chain, MS, Position, Run, SKEW_NS, Span, summary};
-use crate::archive::{Catalog, LostWrites};
 use crate::keys::Keys;
 use crate::store::Store;
 use cluster::group::Group;
@@ -112,6 +113,7 @@ const LOST_WRITES: &str = "the cluster has lost writes that were archived";
 
 const REBUILT: Failure = Failure::Broken("a group was rebuilt");
 const OTHER_HISTORY: Failure = Failure::Broken(LOST_WRITES);
+const FORKED: Failure = Failure::Broken("another copy of the cluster writes to the same location");
 const DROPPED: Failure = Failure::Broken("the nodes dropped log entries before they could be archived");
 const UNREADABLE: Failure = Failure::Broken("the newest archive file cannot be read");
 const NEW_SECRET: Failure = Failure::Broken("the cluster secret was changed");
@@ -205,10 +207,13 @@ impl Archiver {
 
     async fn store_points(&self, mut queue: mpsc::Receiver<Point>) {
         let (mut tip, mut has_looked, mut source) = (None, false, NodeId(0));
+        let mut claimant = Claimant::default();
         while let Some(mut point) = queue.recv().await {
             let mut has_warned = false;
-            while let Err(failure) = self.advance(&mut tip, &mut has_looked, point.clone(), &mut source).await {
-                match self.record_loss(failure, tip.as_ref()).await {
+            while let Err(failure) =
+                self.advance(&mut tip, &mut has_looked, point.clone(), &mut source, &mut claimant).await
+            {
+                match self.record_loss(failure, tip.as_ref(), &mut claimant).await {
                     Failure::Retry(error) => {
                         if !std::mem::replace(&mut has_warned, true) {
                             tracing::warn!(%error, "cannot archive the log; trying again");
@@ -219,7 +224,7 @@ impl Archiver {
                     }
                     Failure::Broken(why) => {
                         let from_ns = tip.take().map_or(point.ns, |tip: Tip| tip.point.ns.min(point.ns));
-                        lock(&self.state).restorable = None;
+                        (claimant, lock(&self.state).restorable) = (Claimant::default(), None);
                         // The check has reported its gap already.
                         if !std::mem::take(&mut lock(&self.state).is_damaged) {
                             self.report_gap(from_ns, why);
@@ -233,12 +238,12 @@ impl Archiver {
         }
     }
 
-    /// If `failure` means that archived writes were lost, records that in the store. The chain ends only once this has
+    /// If `failure` means that archived writes were lost, records that. The chain ends only once this has
     /// succeeded, because a new chain would hide the loss from the next archiver.
-    async fn record_loss(&self, failure: Failure, tip: Option<&Tip>) -> Failure {
+    async fn record_loss(&self, failure: Failure, tip: Option<&Tip>, claimant: &mut Claimant) -> Failure {
         let (Failure::Broken(LOST_WRITES), Some(tip)) = (&failure, tip) else { return failure };
         let recorded = match (self.open)().await {
-            Ok(store) => LostWrites::record(&*store, &tip.chain.cluster, tip.point.ns).await,
+            Ok(store) => claimant.record_loss(&self.agent, &*store, &tip.chain.cluster, tip.point.ns).await,
             Err(error) => Err(error),
         };
         recorded.map_or_else(Failure::from, |()| failure)
@@ -251,11 +256,13 @@ impl Archiver {
         has_looked: &mut bool,
         mut point: Point,
         source: &mut NodeId,
+        claimant: &mut Claimant,
     ) -> Result<(), Failure> {
         let secrets = self.agent.parts.host.secrets();
         let secret = secrets.first().ok_or_else(|| Failure::Retry("this node has no cluster secret".into()))?;
         let (keys, secret) = (Arc::new(Keys::of(secret)), secret.key_id().to_string());
-        let (cluster, store) = (self.agent.parts.cluster.to_string(), (self.open)().await?);
+        let store = (self.open)().await?;
+        let cluster = claimant.history(&self.agent, &*store).await?;
         if !*has_looked {
             let catalog = Catalog::list(&*store, &cluster).await?;
             *tip = find_tip(&*store, &catalog, &keys, self.latest_ns()).await?;
@@ -263,6 +270,7 @@ impl Archiver {
         }
         let now_ns = point.ns;
         let tip = match tip {
+            Some(tip) if tip.chain.cluster != cluster => return Err(FORKED),
             Some(tip) if tip.chain.secret != secret => return Err(NEW_SECRET),
             Some(tip) if tip.point.groups.len() != point.groups.len() => return Err(UNREADABLE),
             // If the archive ends in the future, it could not be replayed on any backup that is taken now.
@@ -274,12 +282,14 @@ impl Archiver {
                 if !self.follows(&tip.point, &point)? {
                     return Ok(());
                 }
-                if summary(&point.groups) != summary(&tip.point.groups) || point.ns - tip.point.ns >= IDLE_NS {
+                if !claimant.is_idle(&tip.point, &point) || point.ns - tip.point.ns >= IDLE_NS {
+                    claimant.claim(&self.agent, &*store, &point).await?.then_some(()).ok_or(FORKED)?;
                     tip.point = self.store_span(&*store, &tip.chain, &keys, &tip.point, point, source).await?;
                 }
                 tip
             }
             None => {
+                claimant.claim(&self.agent, &*store, &point).await?.then_some(()).ok_or(FORKED)?;
                 let chain = Chain { cluster, start_ns: point.ns, start: summary(&point.groups), secret };
                 let point = self.store_span(&*store, &chain, &keys, &point.clone(), point, source).await?;
                 tip.insert(Tip { chain, point, has_base: false, bases: Bases::default() })

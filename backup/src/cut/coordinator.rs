@@ -3,8 +3,8 @@
 
 use super::{Agent, Change, Mutant, PAUSE_MAX, PeerRequest};
 use crate::api::{
-    BackupBatch, BackupChunk, BackupCut, BackupGroup, BackupOrigin, EndBackupRequest, EndBackupResponse, NO_CUT,
-    ReadBackupBatchRequest, ReadBackupRequest, ResumeResponse,
+    BackupBatch, BackupChunk, BackupCut, BackupGroup, BackupHistory, BackupOrigin, EndBackupRequest, EndBackupResponse,
+    NO_CUT, ReadBackupBatchRequest, ReadBackupRequest, ResumeResponse,
 };
 use crate::archive::layout::{Position, summary};
 use crate::keys::{Content, Keys};
@@ -31,8 +31,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(15);
 impl Agent {
     pub(super) async fn begin(&self, deadline: Instant) -> Result<BackupCut, Error> {
         let attempt = || async {
+            let history = self.history(deadline.min(Instant::now() + ANSWER_TIMEOUT)).await?;
             let cut = format!("{:016x}", self.parts.host.random());
-            self.take_cut(&cut).await.inspect_err(|_| self.release(&cut))
+            self.take_cut(&cut, history).await.inspect_err(|_| self.release(&cut))
         };
         let failed = |error: Error| {
             let detail = format!("no consistent snapshot could be taken: {}", error.detail);
@@ -41,7 +42,7 @@ impl Agent {
         retry(deadline, attempt).await.map_err(failed)
     }
 
-    async fn take_cut(&self, cut: &str) -> Result<BackupCut, Error> {
+    async fn take_cut(&self, cut: &str, history: Option<BackupHistory>) -> Result<BackupCut, Error> {
         let secrets = self.parts.host.secrets();
         let secret = secrets.first().ok_or_else(|| NO_CUT.refuse("this node has no cluster secret"))?;
         let leaders = self.leaders(&self.parts.groups.keys().copied().collect::<Vec<_>>()).await?;
@@ -68,8 +69,8 @@ impl Agent {
             try_join_all(leaders.keys().copied().map(confirm).collect::<Vec<_>>()).await?;
         }
         groups.sort_by_key(|group| group.group);
-        let (cluster, token, data_key) =
-            (self.parts.cluster.to_string(), self.parts.token.clone(), self.parts.data_key);
+        let cluster = history.clone().unwrap_or_else(|| self.first_history()).id;
+        let (token, data_key) = (self.parts.token.clone(), self.parts.data_key);
         let (LogPosition { entries, rebuilds }, count) = (summary(&positions), self.parts.groups.len());
         let indexes = positions.iter().map(|at| at.index).collect();
         let header = Header { cut: cut.into(), cluster, taken_ns, groups: count, indexes, token, data_key };
@@ -90,6 +91,7 @@ impl Agent {
                 .origin
                 .clone()
                 .map(|Origin { cluster, made_ns, recovered }| BackupOrigin { cluster, made_ns, recovered }),
+            history,
         })
     }
 
@@ -191,7 +193,7 @@ impl Agent {
 }
 
 /// Retries `attempt` as long as there is time for another attempt before the deadline, and returns the last result.
-async fn retry<T, F: Future<Output = Result<T, Error>>>(
+pub(super) async fn retry<T, F: Future<Output = Result<T, Error>>>(
     deadline: Instant,
     attempt: impl Fn() -> F,
 ) -> Result<T, Error> {

@@ -14,6 +14,8 @@
 
 mod archive_check;
 mod archiver;
+mod claimant;
+mod claims;
 mod coordinator;
 mod gate;
 mod holder;
@@ -29,8 +31,8 @@ pub use gate::Gate;
 pub use snapshot::Snapshots;
 
 use crate::api::{
-    BeginBackupRequest, Cluster, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupBatchRequest,
-    ReadBackupRequest, ResumeRequest,
+    BeginBackupRequest, CheckClaimsRequest, ClaimBackupsRequest, Cluster, ConfirmBackupsRequest, EndBackupRequest,
+    FailBackupRequest, ReadBackupBatchRequest, ReadBackupRequest, ResumeRequest,
 };
 use bytes::Bytes;
 use cluster::meta::{LastBackup, Meta};
@@ -77,7 +79,7 @@ pub struct Parts {
     pub meta: watch::Receiver<Arc<Meta>>,
     pub host: Arc<dyn Host>,
     pub snapshots: Snapshots,
-    /// Has no effect without the feature `mutants`.
+    /// Has no effect without the feature `mutants`, except in this crate's tests.
     pub mutant: Option<Mutant>,
 }
 
@@ -98,6 +100,10 @@ pub enum Mutant {
     AcceptGap,
     /// The archive records no gap although a group was rebuilt.
     ChainAcrossRebuild,
+    /// A cluster keeps its history although another copy of it has made claims.
+    IgnoreClaims,
+    /// An archiver makes a claim only for its first point.
+    ClaimOnce,
 }
 
 /// The component of a node that takes part in backups. Clones share the state.
@@ -109,6 +115,8 @@ pub struct Agent {
     report: Arc<Mutex<Report>>,
     /// Reaches the archiver while one runs on this node.
     checks: Arc<Mutex<Option<mpsc::Sender<archive_check::CheckRequest>>>>,
+    /// The number that identifies this process in the claims that it issues, once it has issued one.
+    issuer: Arc<tokio::sync::Mutex<Option<u64>>>,
 }
 
 /// A request between nodes. Variants are encoded by position, so their order must not change.
@@ -153,6 +161,8 @@ pub(crate) enum PeerRequest {
     /// Returns the percentage of the node's budget for held entries that the archive uses. Format 7 introduced this
     /// request.
     Unarchived,
+    /// Format 7 introduced this request.
+    History(claims::HistoryRequest),
 }
 
 /// A change to what the cluster's metadata records about backups. Applying it twice is safe.
@@ -175,6 +185,7 @@ impl Agent {
             point: Arc::default(),
             report: Arc::default(),
             checks: Arc::default(),
+            issuer: Arc::default(),
         }
     }
 
@@ -191,6 +202,8 @@ impl Agent {
             ResumeRequest::ENDPOINT => encode(&self.resume(deadline).await?),
             FailBackupRequest::ENDPOINT => encode(&self.fail(decode(body)?, deadline).await?),
             ConfirmBackupsRequest::ENDPOINT => encode(&self.confirm_backups(decode(body)?, deadline).await?),
+            ClaimBackupsRequest::ENDPOINT => encode(&self.issue_claim(deadline).await?),
+            CheckClaimsRequest::ENDPOINT => encode(&self.check_claims(decode(body)?, deadline).await?),
             name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("backups have no endpoint {name:?}"))),
         };
         reply.map(Bytes::from)
@@ -226,6 +239,7 @@ impl Agent {
             }
             PeerRequest::CheckArchive => encode(&self.check_own_archive().await?),
             PeerRequest::ReadBatch(request) => encode(&self.read_chunks(&request).await?),
+            PeerRequest::History(request) => self.serve_history(request).await,
             PeerRequest::Unarchived => encode(&self.unarchived_percent().await),
         };
         reply.map(Bytes::from)
@@ -266,7 +280,7 @@ impl Agent {
     }
 
     fn has(&self, mutant: Mutant) -> bool {
-        cfg!(feature = "mutants") && self.parts.mutant == Some(mutant)
+        cfg!(any(test, feature = "mutants")) && self.parts.mutant == Some(mutant)
     }
 }
 

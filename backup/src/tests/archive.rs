@@ -28,6 +28,7 @@ fn add_backup(store: &Memory, name: &str, second: u64) {
         header: Default::default(),
         groups: vec![],
         origin: None,
+        fork: None,
         log: Some(at(second)),
     };
     store.files().insert(format!("{MANIFESTS}/{name}"), manifest.encode().into());

@@ -1,5 +1,6 @@
 //! Tests of the requests that a distant store receives. The clock is virtual.
 
+use super::files_of_backups;
 use super::fixture::{Node, SECRET, restored};
 use crate::api::Cluster;
 use crate::create::{Options, create};
@@ -76,7 +77,10 @@ impl std::fmt::Display for Bucket {
 
 /// Returns a node whose first data group has this many chunks of 256 KiB that do not compress.
 fn with_chunks(count: usize) -> Node {
-    let node = Node::new(Snapshots::Copied);
+    add_chunks(Node::new(Snapshots::Copied), count)
+}
+
+fn add_chunks(node: Node, count: usize) -> Node {
     let value: Bytes =
         (0..16_384_u64).flat_map(|n| xxhash_rust::xxh3::xxh3_128(&n.to_le_bytes()).to_le_bytes()).collect();
     (0..count).for_each(|row| node.put(1, &format!("row {row}"), value.clone()));
@@ -122,7 +126,7 @@ impl Cluster for Counted<'_> {
 #[tokio::test(start_paused = true)]
 async fn chunks_are_read_in_batches_from_format_6_on_and_only_changed_ones_are_sent_again() {
     for (format, calls) in [(Format::V5, 24), (Format::V6, 8)] {
-        let (node, store) = (with_chunks(20), Bucket::default());
+        let (node, store) = (add_chunks(Node::in_format(Snapshots::Copied, format), 20), Bucket::default());
         for (name, calls, chunks_sent) in [("1", calls, 20), ("2", calls + 2, 1)] {
             let counted = Counted { node: &node, format, calls: 0.into(), bytes: 0.into() };
             create(&counted, &store, &Options { name: name.into(), ..Options::default() }, &|_, _| ()).await.unwrap();
@@ -154,7 +158,7 @@ async fn a_refused_upload_fails_the_backup_and_no_upload_in_flight_is_left_behin
         let store = Bucket { refused, ..Bucket::default() };
         assert_eq!(node.back_up(&store, "1").await.unwrap_err().to_string(), "full");
         pass(2 * ROUND_TRIP).await;
-        assert!(store.files.files().is_empty(), "upload {refused}");
+        assert!(files_of_backups(&store.files).is_empty(), "upload {refused}");
     }
 }
 

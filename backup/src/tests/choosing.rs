@@ -1,6 +1,7 @@
 //! Tests of which backup counts as the newest, when several clusters share a store or a clock was wrong.
 
 use crate::archive::{Wanted, choose};
+use crate::history::Claim;
 use crate::manifest::{LogPosition, MANIFESTS, Manifest};
 use crate::prune::{Options, prune};
 use crate::store::{Memory, Store};
@@ -22,11 +23,17 @@ async fn store_with(backups: &[(&str, &str, i64)]) -> Memory {
             header: Default::default(),
             groups: vec![],
             origin: None,
+            fork: None,
             log: None,
         };
         store.put(&format!("{MANIFESTS}/{name}"), manifest.encode().into()).await.unwrap();
     }
     store
+}
+
+fn add_point(store: &Memory, cluster: &str, ns: i64) {
+    let path = format!("log/{cluster}/0-0-0-secret/{}-0-1-00000000-0-last", ns / 1_000_000);
+    store.files().insert(path, Default::default());
 }
 
 #[tokio::test]
@@ -105,11 +112,39 @@ async fn a_restored_cluster_is_chosen_only_if_it_has_replaced_all_others() {
             let manifest = Manifest { origin, ..read::manifest(&store, name).await.unwrap() };
             store.put(&format!("{MANIFESTS}/{name}"), manifest.encode().into()).await.unwrap();
         }
-        let point = format!("log/a/0-0-0-secret/{}-0-1-00000000-0-last", archived * HOUR_NS / 1_000_000);
-        store.put(&point, Default::default()).await.unwrap();
+        add_point(&store, "a", archived * HOUR_NS);
+        add_point(&store, "b", 4 * HOUR_NS);
         let wanted = Wanted { at_ns: at.map(|hour: i64| hour * HOUR_NS), ..Default::default() };
         match choose(&store, &wanted, now * HOUR_NS).await {
             Ok(route) => assert!(is_chosen && route.manifest.name == "6", "{row:?}"),
+            Err(error) => assert!(!is_chosen && matches!(error, Error::SeveralClusters { .. }), "{row:?}: {error}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_restored_copy_is_not_chosen_while_production_may_only_be_quiet() {
+    const MINUTE_NS: i64 = HOUR_NS / 60;
+    // Production has a backup at minute 60, and staging is restored and backed up at minute 120. Each row has the minutes
+    // of production's last point, of its last claim and of staging's last point, and whether staging is chosen.
+    for row @ (point, claim, staging_point, is_chosen) in [
+        (Some(119), Some(119), 125, true),
+        (Some(119), None, 125, true),
+        (Some(119), Some(119), 124, false),
+        (Some(119), Some(121), 125, false),
+        (Some(10), None, 500, false),
+        (None, Some(60), 500, false),
+    ] {
+        let store = store_with(&[("1", "production", 1), ("2", "staging", 2)]).await;
+        let origin = Some(Origin { cluster: "production".into(), made_ns: 2 * HOUR_NS, recovered: false });
+        let manifest = Manifest { origin, ..read::manifest(&store, "2").await.unwrap() };
+        store.put("manifests/2", manifest.encode().into()).await.unwrap();
+        add_point(&store, "staging", staging_point * MINUTE_NS);
+        point.into_iter().for_each(|minute: i64| add_point(&store, "production", minute * MINUTE_NS));
+        let claim = claim.map(|minute: i64| Claim { ns: minute * MINUTE_NS, issuer: 1 });
+        store.files().extend(claim.map(|claim| (format!("claims/production/{claim}"), Default::default())));
+        match choose(&store, &Wanted::default(), 99 * HOUR_NS).await {
+            Ok(route) => assert!(is_chosen && route.manifest.name == "2", "{row:?}"),
             Err(error) => assert!(!is_chosen && matches!(error, Error::SeveralClusters { .. }), "{row:?}: {error}"),
         }
     }

@@ -20,8 +20,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use storage::replica::{Applied, ReplicaState, ReplicaStore, Round};
 use storage::state::{Memory, Op};
-use wire::Formats;
 use wire::ids::{ClusterId, GroupId, Incarnation, Index, NodeId, ReplicaId, Term};
+use wire::{Format, Formats};
 
 pub static SECRET: LazyLock<Secret> = LazyLock::new(Secret::random);
 pub const TOKEN: &str = "cmn_0123456789abcdef";
@@ -94,6 +94,22 @@ impl Host for Alone {
     }
 }
 
+pub fn founding_meta() -> Meta {
+    let me = NodeId(1);
+    let row = NodeRow {
+        node: me,
+        incarnation: Incarnation(1),
+        listen: String::new(),
+        http: String::new(),
+        version: String::new(),
+        zone: String::new(),
+        weight: 1,
+        services: Services::All,
+        formats: Formats::KNOWN,
+    };
+    Meta::founding(row, Topology::founded(me, 2), DataKey::Plain([7; 32]))
+}
+
 pub struct Node {
     pub agent: Agent,
     /// The meta group, and two others.
@@ -102,19 +118,11 @@ pub struct Node {
 
 impl Node {
     pub fn new(snapshots: Snapshots) -> Node {
-        let me = NodeId(1);
-        let row = NodeRow {
-            node: me,
-            incarnation: Incarnation(1),
-            listen: String::new(),
-            http: String::new(),
-            version: String::new(),
-            zone: String::new(),
-            weight: 1,
-            services: Services::All,
-            formats: Formats::KNOWN,
-        };
-        let meta = Meta::founding(row, Topology::founded(me, 2), DataKey::Plain([7; 32]));
+        Node::in_format(snapshots, Formats::KNOWN.newest)
+    }
+
+    pub fn in_format(snapshots: Snapshots, active: Format) -> Node {
+        let (me, meta) = (NodeId(1), Meta { active, ..founding_meta() });
         let group = |id| {
             let store = ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(id + 1), ReplicaState::default());
             let group = Arc::new(InstantGroup { id: GroupId(id), store: store.unwrap(), moves: false.into() });

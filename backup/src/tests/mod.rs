@@ -4,7 +4,10 @@
 mod archive;
 mod buckets;
 mod choosing;
+mod clones;
 mod fixture;
+mod forks;
+mod machine;
 mod pruning;
 
 use crate::Error;
@@ -17,6 +20,11 @@ use cluster::trust::Secret;
 use fixture::{Node, SECRET, TOKEN, restored};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+
+/// Returns the files of a store except the claims, which belong to no backup.
+fn files_of_backups(store: &Memory) -> Vec<(String, bytes::Bytes)> {
+    store.files().clone().into_iter().filter(|(path, _)| !path.starts_with("claims/")).collect()
+}
 
 fn small() -> Node {
     let node = Node::new(Snapshots::Copied);
@@ -59,7 +67,7 @@ async fn nothing_can_be_read_without_the_secret() {
 async fn damage_in_any_file_gives_an_error_that_names_the_backup() {
     let store = Memory::default();
     small().back_up(&store, "monday").await.unwrap();
-    let files = store.files().clone();
+    let files = files_of_backups(&store);
     assert!(files.len() > 4);
     for (path, data) in files {
         let mut flipped = data.to_vec();

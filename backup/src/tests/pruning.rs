@@ -1,7 +1,7 @@
 //! Tests of interrupted backups, and of pruning while a backup is written.
 
 use super::fixture::restored;
-use super::small;
+use super::{files_of_backups, small};
 use crate::prune::{Options, Pruned, prune};
 use crate::store::{File, Memory, Store};
 use crate::{Error, read};
@@ -111,10 +111,10 @@ async fn a_kill_or_prune_at_any_write_never_leaves_a_broken_backup_listed_as_com
 async fn a_backup_that_does_not_fit_leaves_the_store_as_it_was() {
     let (node, store) = (small(), Memory::default());
     node.back_up(&store, "10").await.unwrap();
-    let before = store.files().clone();
+    let before = files_of_backups(&store);
     node.fill(2, 3000);
     node.back_up(&Eventful::new(&store, 5, Event::Full), "1").await.unwrap_err();
-    assert_eq!(*store.files(), before);
+    assert_eq!(files_of_backups(&store), before);
 }
 
 #[tokio::test(start_paused = true)]
@@ -144,7 +144,7 @@ async fn pruning_leaves_exactly_what_the_newest_backups_need() {
     let mut needed: Vec<_> = read::newest(&store, "", 0).await.unwrap().chunks().map(|chunk| chunk.path()).collect();
     needed.extend(["chunks/notes.txt".into(), "manifests/3".into()]);
     needed.sort();
-    assert_eq!(store.files().keys().cloned().collect::<Vec<_>>(), needed);
+    assert_eq!(files_of_backups(&store).into_iter().map(|(path, _)| path).collect::<Vec<_>>(), needed);
     restored(&store, "3").await.unwrap();
 }
 

@@ -38,8 +38,8 @@ use actors::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedReques
 use actors::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
 use actors::system::tree::TreeRequest;
 use backup::api::{
-    BeginBackupRequest, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupBatchRequest,
-    ReadBackupRequest, ResumeRequest,
+    BeginBackupRequest, CheckClaimsRequest, ClaimBackupsRequest, ConfirmBackupsRequest, EndBackupRequest,
+    FailBackupRequest, ReadBackupBatchRequest, ReadBackupRequest, ResumeRequest,
 };
 use cluster::member::Member;
 use cluster::meta::DesiredState::{Drain, Leave};
@@ -86,7 +86,8 @@ table! { |node, call, restore_steps|
         => node.router.call(call).await;
     EraseRequest[whole] => crate::accounts::erasures::erase(&node.router, call).await;
     BeginBackupRequest[whole], ReadBackupRequest, EndBackupRequest, ResumeRequest[whole],
-    FailBackupRequest, ConfirmBackupsRequest[whole], ReadBackupBatchRequest
+    FailBackupRequest, ConfirmBackupsRequest[whole], ReadBackupBatchRequest,
+    ClaimBackupsRequest, CheckClaimsRequest
         => node.backups.answer(&call).await.map(Answer::Reply);
     TraceRequest, TracesRequest, LogsRequest, TopRequest, MetricsRequest
         => node.observer.answer(&call).await.map(Answer::Reply);

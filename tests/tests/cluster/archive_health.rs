@@ -97,7 +97,7 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
 }
 
 #[tokio::test]
-async fn a_rolled_back_disk_is_an_error_that_names_the_restore_point_until_the_loss_is_accepted() -> Result<()> {
+async fn a_rolled_back_disk_is_an_error_that_names_the_restore_command_until_the_loss_is_accepted() -> Result<()> {
     let (temp_dir, mut node) = (TempDir::new()?, setup()?.start().await?);
     let [store, snapshot] = ["backups", "snapshot"].map(|name| temp_dir.path().join(name));
     start_archive(&node, &store).await?;
@@ -112,8 +112,8 @@ async fn a_rolled_back_disk_is_an_error_that_names_the_restore_point_until_the_l
     node.restart().await?;
     doctor(&node, 1, "has lost writes").await?;
     wait::until("a backup of the rolled-back state", TIMEOUT, || async {
-        let mut names = fs::read_dir(store.join("manifests"))?.flatten().map(|file| file.file_name());
-        Ok(names.find(|name| name.to_string_lossy().ends_with("-gap")))
+        let listed = cli::commons(["backup", "list", "--from", &store.to_string_lossy()])?;
+        Ok(listed.out.contains(": split from ").then_some(()))
     })
     .await?;
     node.kill()?;

@@ -161,12 +161,11 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
         .await?;
     let [from, data, secret] = [&second, &temp_dir.path().join("data"), &secret].map(|path| text(path));
     let args = ["restore", "--from", &from, "--data", &data, "--secret-file", &secret, "--output", "json"];
-    let chosen = cli::commons(args)?;
-    ensure!(chosen.json()?["backup"]["cluster"] == copy.status().await?["cluster_id"], "{chosen:?}");
-    ensure!(chosen.err.contains("which was restored from"), "{chosen:?}");
-    std::fs::remove_dir_all(&data)?;
+    // Production has stored nothing since the restore, but a cluster that is only quiet would not have either.
+    let (asked, of_copy) = (cli::commons(args)?, copy.status().await?["cluster_id"].take());
+    ensure!(asked.code == Some(1) && asked.err.contains(of_copy.as_str().context("no cluster id")?), "{asked:?}");
+    ensure!(asked.err.contains("restored from"), "{asked:?}");
 
-    // Once the original has stored something after the restore, the copy no longer counts as its replacement.
     production.restart().await?;
     run(&production, &["backup", "create", "--to", &from])?;
     let (refused, id) = (cli::commons(args)?, id.as_str().context("no cluster id")?);

@@ -100,8 +100,8 @@ async fn record(target: &ConnectArgs, passed: &Passed) -> Result<(), String> {
         Failure::Usage(why) | Failure::Run(why) => why,
     })?;
     let status = client.call_json("_", "Status", &json!({})).await.map_err(|why| why.to_string())?;
-    let (made_by, reached) = (&passed.restored.manifest.cluster, status["cluster_id"].as_str().unwrap_or_default());
-    if reached != made_by {
+    let (made_by, reached) = (&passed.restored.manifest.cluster, super::history_of(&client, &status).await);
+    if reached != *made_by {
         return Err(format!("the backup is of cluster {made_by}, but this node is in {reached}"));
     }
     let took_ms = passed.took.iter().sum::<Duration>().as_millis() as u64;

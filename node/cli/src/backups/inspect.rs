@@ -53,7 +53,7 @@ pub(super) async fn list(store: &dyn Store, format: Format) -> Result<(), Failur
     })
 }
 
-/// Says which cluster is the original, if the store has backups of a restored or recovered cluster.
+/// Says where each cluster came from, if the store has backups of a restored, recovered or cloned one.
 fn lineages(manifests: &[Manifest]) -> String {
     let line = |of: &Manifest| Some(format!("\ncluster {:.8}: {}", of.cluster, of.lineage(manifests)?));
     manifests.iter().filter_map(line).collect::<BTreeSet<_>>().into_iter().collect()

@@ -16,9 +16,9 @@ use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use actors::env::{Env, SystemEnv};
-use backup::api::FailBackupRequest;
+use backup::api::{CheckClaimsRequest, FailBackupRequest};
 use backup::create::{self, Created};
-use backup::manifest::{Manifest, new_name};
+use backup::manifest::{Fork, Manifest, new_name};
 use backup::prune;
 use backup::store::{S3Options, Store};
 use clap::{Args, Subcommand};
@@ -72,8 +72,11 @@ pub enum Verb {
         #[command(flatten)]
         source: Source,
         /// How many of the newest backups of each cluster to keep
-        #[arg(long, value_name = "N", value_parser = at_least_one)]
-        keep: NonZeroUsize,
+        #[arg(long, value_name = "N", value_parser = at_least_one, required_unless_present = "remove")]
+        keep: Option<NonZeroUsize>,
+        /// Remove all backups of this cluster, such as a clone; the first 8 characters of its id are enough
+        #[arg(long, value_name = "ID", value_parser = cluster_id)]
+        remove: Option<String>,
         /// Also remove incomplete backups that are less than a day old; one that is still running will fail
         #[arg(long)]
         incomplete: bool,
@@ -110,6 +113,10 @@ fn at_least_one(text: &str) -> Result<NonZeroUsize, &'static str> {
     text.parse().map_err(|_| "expected a whole number of 1 or more")
 }
 
+fn cluster_id(text: &str) -> Result<String, &'static str> {
+    (text.len() >= 8).then(|| text.into()).ok_or("expected at least 8 characters of an id from `commons backup list`")
+}
+
 impl From<backup::Error> for Failure {
     fn from(error: backup::Error) -> Failure {
         Failure::Run(error.to_string())
@@ -125,10 +132,12 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         }
         Verb::Drill(asked) => drill::drill(target, &asked, format).await,
         Verb::Confirm(asked) => confirm::confirm(target, asked, format).await,
-        Verb::Prune { source, keep, incomplete } => {
+        Verb::Prune { source, keep, remove, incomplete } => {
             let (store, now_ns) = (source.open()?, SystemEnv.wall_ns());
             let lead_ns = prune::measure_lead_ns(&*store, now_ns).await?;
-            prune(&*store, &prune::Options { keep, cluster: None, incomplete, lead_ns, now_ns }, format).await
+            let options =
+                prune::Options { keep: keep.unwrap_or(NonZeroUsize::MAX), cluster: None, incomplete, lead_ns, now_ns };
+            prune(&*store, remove, &options, format).await
         }
     }
 }
@@ -160,6 +169,17 @@ async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: For
          commons secret show --data DIR",
         manifest.secret
     ));
+    // The backup is complete, so a listing that fails only costs the warning.
+    for fork in Fork::list(store).await.unwrap_or_default() {
+        let id = &manifest.cluster;
+        if [&fork.history, &fork.from].contains(&id) {
+            output::remark(&format!(
+                "warning: another copy of this cluster has written to {store}, because it was cloned or its disks were \
+                 rolled back. Restore this one with --cluster {id}. The file {} there explains more",
+                fork.path()
+            ));
+        }
+    }
     if let Some(error) = unrecorded {
         output::remark(&format!(
             "warning: the backup is complete, but the cluster could not record it: {}",
@@ -169,19 +189,35 @@ async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: For
     Ok(())
 }
 
-async fn prune(store: &dyn Store, options: &prune::Options, format: Format) -> Result<(), Failure> {
-    let pruned = prune::prune(store, options).await.map_err(|error| match error {
+async fn prune(
+    store: &dyn Store,
+    remove: Option<String>,
+    options: &prune::Options,
+    format: Format,
+) -> Result<(), Failure> {
+    let removed = match remove {
+        Some(cluster) => prune::remove_cluster(store, &cluster, options.now_ns).await?,
+        None => Vec::new(),
+    };
+    let mut pruned = prune::prune(store, options).await.map_err(|error| match error {
         backup::Error::Damaged { ref name, .. } => {
             Failure::Run(format!("{error}. To prune, first delete the file manifests/{name} in {store}"))
         }
         error => error.into(),
     })?;
+    pruned.removed.extend(removed);
     output::show(format, &pruned, |pruned| {
         let removed = pruned.removed.iter().map(|name| format!("removed {name}\n"));
         format!("{}freed {}", removed.collect::<String>(), HumanBytes(pruned.freed_bytes))
     })?;
     for name in &pruned.future {
         output::remark(&format!("warning: backup {name} is dated in the future, so it is kept but not counted"));
+    }
+    if !pruned.shared.is_empty() {
+        output::remark(&format!(
+            "warning: backup {} is kept for another copy of its cluster; the file below lost-writes/ in {store} explains more",
+            pruned.shared.join(", ")
+        ));
     }
     if !pruned.running.is_empty() {
         let running = pruned.running.join(", ");
@@ -197,8 +233,17 @@ fn summary(manifest: &Manifest) -> Value {
     json!({
         "name": name, "state": "complete", "taken": wire::Rfc3339(taken_ns - taken_ns.rem_euclid(1_000_000_000)),
         "bytes": manifest.bytes(), "new_bytes": manifest.new_bytes(), "secret": secret, "cluster": cluster,
-        "origin": manifest.origin,
+        "origin": manifest.origin, "fork": manifest.fork,
     })
+}
+
+/// Returns the id under which a running cluster stores its backups, given its status.
+async fn history_of(client: &Client, status: &Value) -> String {
+    match client.call(CheckClaimsRequest::default()).await {
+        Ok(history) => history.id,
+        // A cluster that does not know this call has never forked.
+        Err(_) => status["cluster_id"].as_str().unwrap_or_default().into(),
+    }
 }
 
 /// Returns a callback that draws a bar on a terminal. The bar is cleared when the callback is dropped.

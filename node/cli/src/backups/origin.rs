@@ -76,9 +76,11 @@ impl Origin {
         let wall_ns = SystemEnv.wall_ns();
         let last = archive::choose(&*self.source.open()?, &Wanted { at_ns: None, ..self.wanted() }, wall_ns).await?;
         let ask = async {
-            let mut status = target.connect().await.ok()?.call_json("_", "Status", &json!({})).await.ok()?;
+            let client = target.connect().await.ok()?;
+            let mut status = client.call_json("_", "Status", &json!({})).await.ok()?;
             let time = serde_json::from_value::<Rfc3339>(status["time"].take()).ok()?;
-            (status["cluster_id"] == last.manifest.cluster.as_str()).then_some(time)
+            let made_by = last.manifest.cluster.as_str();
+            (status["cluster_id"] == made_by || super::history_of(&client, &status).await == made_by).then_some(time)
         };
         let told = tokio::time::timeout(TIME_WITHIN, ask).await.ok().flatten();
         self.relative_to(told.unwrap_or(Rfc3339(wall_ns.max(last.point_ns))))

@@ -1,9 +1,9 @@
 //! Runs the log archive on the node that leads the meta group, and reports on it from every node (P32).
 
+use super::forks::Records;
 use super::schedule;
 use crate::admin::api::Finding;
 use crate::backup_clock::BackupClock;
-use backup::archive::LostWrites;
 use backup::cut::{Agent, Archiver, Gap, OpenStore, Report};
 use cluster::group::Group;
 use cluster::meta::Meta;
@@ -13,7 +13,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
-use wire::ids::ClusterId;
 use wire::{Format, Rfc3339};
 
 /// The setting that controls how often the log archive writes a restore point.
@@ -94,13 +93,18 @@ impl Archive {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the backup location and the time between restore points, if the cluster should archive. A restored
-    /// cluster that is still paused must not write to the original cluster's location.
+    /// Returns the backup location, if the schedule is on. A restored cluster that is still paused must not write to the
+    /// original cluster's location.
+    pub(super) fn location(&self) -> Option<String> {
+        let is_on = !self.meta.borrow().backups.paused && schedule::interval(&self.settings).is_some();
+        self.settings.require(&schedule::TO).ok().filter(|_| is_on)
+    }
+
+    /// Returns the backup location and the time between restore points, if the cluster should archive.
     pub(super) fn target(&self) -> Option<(String, Duration)> {
-        let meta = self.meta.borrow().clone();
         let every = self.settings.duration(&ARCHIVE_EVERY).ok().filter(|every| !every.is_zero())?;
-        let is_on = meta.active >= Format::V5 && !meta.backups.paused && schedule::interval(&self.settings).is_some();
-        Some((self.settings.require(&schedule::TO).ok().filter(|_| is_on)?, every))
+        let location = self.location()?;
+        (self.meta.borrow().active >= Format::V5).then_some((location, every))
     }
 
     /// Returns [`Self::target`] if this node leads the meta group, and records whether archiving is on.
@@ -141,9 +145,9 @@ impl Archive {
         }
     }
 
-    /// Counts the records of lost writes while this node archives. A new record comes with a new gap, so the store of a
-    /// healthy cluster is listed only once.
-    pub(super) async fn count_losses(self: Arc<Archive>, cluster: ClusterId) {
+    /// Counts the records of lost writes while this node archives. A new record comes with a new gap or a chain without a
+    /// base, so the store of a healthy cluster is rarely listed.
+    pub(super) async fn count_losses(self: Arc<Archive>) {
         let (mut ticker, mut counted, mut again) = (tokio::time::interval(TICK), None, None);
         ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -153,11 +157,14 @@ impl Archive {
                 counted = None;
                 continue;
             };
-            let current = Some((location.clone(), self.agent.archive_report().gap));
+            let report = self.agent.archive_report();
+            let current =
+                Some((location.clone(), report.gap, report.no_base_ns.is_some(), report.restorable_ns.is_some()));
             if counted == current && again.is_none_or(|again| Instant::now() < again) {
                 continue;
             }
-            let listed = list_losses(&self.settings, &location, cluster).await.map(|losses| losses.len() as u64).ok();
+            let records = Records::list(&self.agent, &self.settings, &location, Instant::now() + RECOUNT_WAIT).await;
+            let listed = records.map(|records| records.losses()).ok();
             (counted, again) = (current, (listed != Some(0)).then(|| Instant::now() + RECOUNT_WAIT));
             if let Some(losses) = listed {
                 self.state().losses = losses;
@@ -209,15 +216,6 @@ impl Archive {
         let (what, remedy) = finding(report, self.point_age()?, every, self.clock.now_ns())?;
         Some(Finding { severity: if is_damaged { "error" } else { "warning" }.into(), what, mend: remedy.into() })
     }
-}
-
-pub(super) async fn list_losses(
-    settings: &Arc<Settings>,
-    location: &str,
-    cluster: ClusterId,
-) -> Result<Vec<LostWrites>, backup::Error> {
-    let store = schedule::open(settings, location).await?;
-    LostWrites::list(&*store, &cluster.to_string()).await
 }
 
 /// Returns the problem and its remedy.

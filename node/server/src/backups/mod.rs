@@ -5,6 +5,7 @@ mod archive;
 mod archive_check;
 mod check;
 mod findings;
+mod forks;
 mod schedule;
 mod timetable;
 
@@ -100,7 +101,7 @@ impl Backups {
         let schedule = schedule::Schedule {
             agent: agent.clone(),
             clock: clock.clone(),
-            cluster,
+            started: tokio::time::Instant::now(),
             meta: member.meta(),
             meta_group,
             settings: settings.clone(),
@@ -117,7 +118,7 @@ impl Backups {
         let tasks = [
             tokio::spawn(schedule.run()),
             tokio::spawn(archive.clone().run()),
-            tokio::spawn(archive.clone().count_losses(cluster)),
+            tokio::spawn(archive.clone().count_losses()),
             tokio::spawn(follow_pause),
         ];
         let tasks = tasks.map(|task| task.abort_handle());

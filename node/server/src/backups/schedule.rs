@@ -3,10 +3,11 @@
 use super::archive::{ARCHIVE_EVERY, Archive};
 use super::timetable::{Timetable, time_of_day};
 use crate::backup_clock::BackupClock;
+use backup::api::BackupHistory;
 use backup::cut::Agent;
 use backup::health::{self, Report};
 use backup::store::{S3Options, Store};
-use backup::{create, manifest, prune, read};
+use backup::{create, history, manifest, prune, read};
 use cluster::group::Group;
 use cluster::meta::{Meta, ScheduledBackup};
 use cluster::runtime::GroupHandle;
@@ -17,7 +18,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use wire::ids::ClusterId;
 
 pub(super) static TO: Setting = Setting::text(
     "backup.to",
@@ -76,6 +76,12 @@ const LOOK_AT_DIRECTORY: Duration = Duration::from_secs(5);
 const LOOK_AT_BUCKET: Duration = Duration::from_secs(300);
 /// The shortest wait before pruning is tried again without a new backup.
 const PRUNE_RETRY: Duration = Duration::from_secs(60);
+/// How often a cluster without a log archive makes a claim, from which its clones learn that it is running. With the
+/// archive, every stored point has one.
+const CLAIM_EVERY: Duration = Duration::from_secs(60);
+/// How long after its start a node keeps the backups from before that start. If the node is a clone, the original makes
+/// several claims in this time.
+const CLONE_WAIT: Duration = Duration::from_secs(300);
 /// A pruning error is truncated to this length, so that the cluster stores it unchanged. If the stored text differed,
 /// the node would report the same error again and again.
 const PRUNE_WHY_CHARS_MAX: usize = 400;
@@ -83,7 +89,8 @@ const PRUNE_WHY_CHARS_MAX: usize = 400;
 pub(super) struct Schedule {
     pub agent: Agent,
     pub clock: BackupClock,
-    pub cluster: ClusterId,
+    /// When this node started.
+    pub started: Instant,
     pub meta: watch::Receiver<Arc<Meta>>,
     pub meta_group: GroupHandle,
     pub settings: Arc<Settings>,
@@ -98,6 +105,8 @@ pub(super) fn interval(settings: &Settings) -> Option<Duration> {
 /// What this node knows about the backup location that `backup.to` names.
 struct Target {
     location: String,
+    /// The id under which the cluster's backups were stored when this node last looked.
+    history: String,
     /// Whether the location has a recent backup of this cluster. It is looked up once, when this node first leads.
     has_backup: Option<bool>,
     /// The time of this node's last backup to the location. The schedule uses it too, in case the cluster could not
@@ -107,20 +116,27 @@ struct Target {
     retry_at: Instant,
     /// When to check next that the location still holds the last backup.
     look_at: Instant,
-    /// Why pruning has failed, and when to try it again. It does not delay the backups.
-    prune_failure: Option<(String, Instant)>,
+    /// When the next claim is due, if the log is not archived.
+    claim_at: Instant,
+    /// Why pruning has failed. It does not delay the backups.
+    prune_failure: Option<String>,
+    /// When to prune again without a new backup.
+    prune_at: Option<Instant>,
 }
 
 impl Target {
     fn new(location: String) -> Target {
         Target {
             location,
+            history: String::new(),
             has_backup: None,
             taken_ns: 0,
             wait: TICK,
             retry_at: Instant::now(),
             look_at: Instant::now(),
+            claim_at: Instant::now(),
             prune_failure: None,
+            prune_at: None,
         }
     }
 }
@@ -164,8 +180,7 @@ impl Schedule {
                     tracing::error!(%error, retry_s = target.wait.as_secs(), "a scheduled backup failed");
                 }
             }
-            let unpruned = target.prune_failure.as_ref().map(|(why, _)| why.clone());
-            let why = result.err().map(|error| error.to_string()).or(unpruned);
+            let why = result.err().map(|error| error.to_string()).or(target.prune_failure.clone());
             self.note_failure(why.map(|why| format!("{}: {why}", self.agent.node()))).await;
         }
     }
@@ -175,20 +190,36 @@ impl Schedule {
         let scheduled_ns = self.meta.borrow().backups.scheduled_ns;
         let is_on_time = is_current(scheduled_ns) || is_current(target.taken_ns);
         let is_wanted = self.archive.wants_backup();
-        if is_on_time && target.has_backup == Some(true) && !is_wanted && Instant::now() < target.look_at {
+        let must_claim = self.archive.target().is_none() && Instant::now() >= target.claim_at;
+        let must_look = must_claim || Instant::now() >= target.look_at;
+        if is_on_time && target.has_backup == Some(true) && !is_wanted && !must_look {
             return Ok(());
         }
         let store = open(&self.settings, &target.location).await?;
-        self.look_for_last(&*store, target).await?;
+        let joined = self.agent.join(&*store).await?;
+        if must_claim {
+            target.claim_at = Instant::now() + CLAIM_EVERY;
+            // A store that is full must still be pruned, so a failure does not end the attempt.
+            if let Some(joined) = &joined
+                && let Err(error) = history::claim(&self.agent, &*store, &joined.id).await
+            {
+                tracing::warn!(%error, "could not claim the location of the backups");
+            }
+        }
+        let history = joined.unwrap_or_else(|| self.agent.first_history());
+        if history.id != target.history {
+            (target.history, target.has_backup) = (history.id.clone(), None);
+        }
+        self.look_for_last(&*store, &history, target).await?;
         if is_on_time && target.has_backup.is_none() {
-            let newest = read::newest(&*store, &self.cluster.to_string(), self.clock.now_ns()).await;
+            let newest = read::newest(&*store, &history.id, self.clock.now_ns()).await;
             target.has_backup = Some(newest.is_ok_and(|newest| is_current(newest.taken_ns)));
         }
         // A backup for a gap in the log archive is an extra one, and does not move the schedule.
         let is_extra = is_on_time && target.has_backup == Some(true);
         let keep = NonZeroUsize::new(self.settings.number(&KEEP)? as usize).unwrap_or(NonZeroUsize::MAX);
         if is_extra && !is_wanted {
-            if target.prune_failure.as_ref().is_some_and(|(_, retry_at)| Instant::now() >= *retry_at) {
+            if target.prune_at.is_some_and(|prune_at| Instant::now() >= prune_at) {
                 self.prune(&*store, keep, target).await;
             }
             return Ok(());
@@ -216,26 +247,36 @@ impl Schedule {
     }
 
     async fn prune(&self, store: &dyn Store, keep: NonZeroUsize, target: &mut Target) {
-        let cluster = Some(self.cluster.to_string());
         let (now_ns, lead_ns) = (self.clock.now_ns(), self.clock.lead_ns());
-        let options = prune::Options { keep, cluster, incomplete: false, now_ns, lead_ns };
-        target.prune_failure = prune::prune(store, &options).await.err().map(|error| {
+        let options = prune::Options { keep, cluster: None, incomplete: false, now_ns, lead_ns };
+        let uptime = self.started.elapsed();
+        let started_ns = (uptime < CLONE_WAIT).then(|| now_ns - uptime.as_nanos() as i64);
+        let pruned = prune::prune_own(&self.agent, store, &options, started_ns).await;
+        target.prune_at = match &pruned {
+            Ok(pruned) => (started_ns.is_some() && !pruned.shared.is_empty()).then(|| self.started + CLONE_WAIT),
+            Err(_) => Some(Instant::now() + PRUNE_RETRY),
+        };
+        target.prune_failure = pruned.err().map(|error| {
             tracing::warn!(%error, "could not prune old backups");
             let why = format!("old backups cannot be pruned: {error}");
-            let why: String = why.chars().filter(|c| !c.is_control()).take(PRUNE_WHY_CHARS_MAX).collect();
-            (why, Instant::now() + PRUNE_RETRY)
+            why.chars().filter(|c| !c.is_control()).take(PRUNE_WHY_CHARS_MAX).collect()
         });
     }
 
     /// Checks that the backup location still holds the last scheduled backup. If it does not, the same path now leads
     /// somewhere else, such as to the node's own disk. That is reported until the missing backup is back or the
     /// operator confirms the location.
-    async fn look_for_last(&self, store: &dyn Store, target: &mut Target) -> Result<(), backup::Error> {
+    async fn look_for_last(
+        &self,
+        store: &dyn Store,
+        history: &BackupHistory,
+        target: &mut Target,
+    ) -> Result<(), backup::Error> {
         let known = self.meta.borrow().backup_health.clone();
         let is_here = |backup: &ScheduledBackup| backup.location == target.location;
         let mut lost = None;
         if let Some(last) = known.scheduled.filter(is_here)
-            && health::has_lost(store, &self.cluster.to_string(), &last, self.clock.now_ns()).await?
+            && health::has_lost(store, history, &last, self.clock.now_ns()).await?
         {
             lost = Some(last);
         }

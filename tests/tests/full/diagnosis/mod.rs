@@ -42,7 +42,7 @@ const TABLE: &[Row] = &[
     (FullDisk, &["the disk of n3 is full"], "the disk of n3 is full", NO_SPARE),
     (HungDisk, &["the disk of n3", "replicas on n3 have not advanced"], "replicas on n3", NO_SPARE),
     (ArchiveHole, &["the log archive has a gap", "is missing"], "has a gap", "archive_gap 1"),
-    (RolledBackDisks, &["has lost writes", "--at"], "has lost writes", "archive_lost_writes 1"),
+    (RolledBackDisks, &["has lost writes", "--cluster"], "has lost writes", "archive_lost_writes 1"),
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
