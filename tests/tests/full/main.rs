@@ -8,6 +8,7 @@ mod diagnosis;
 mod forty_days;
 mod package;
 mod partial_partitions;
+mod replication;
 mod retention;
 mod scrub;
 mod slow_work;
