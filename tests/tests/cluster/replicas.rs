@@ -1,4 +1,5 @@
-//! Replicas compare their rows. A changed row with valid checksums is found, and its replica is replaced.
+//! Replicas compare their rows. A changed row with valid checksums is found, and its replica is replaced. The
+//! number of replicas can be raised.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};
@@ -100,5 +101,47 @@ async fn expiring_rows_are_no_difference_but_a_changed_row_is_found_and_its_repl
         ensure!(finding(node).await?.is_none());
         ensure!(node.caller().call("/v1/cache/Get", &json!({"key": "k"})).await?.done()?["value"] == value);
     }
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_replication_factor_is_raised_once_all_nodes_are_upgraded() -> Result<()> {
+    let mut cluster = Cluster::start_with(THREE, None, |number, setup| {
+        let setup = setup.arg("--replication=1");
+        Ok(if number == 0 { setup.env("COMMONS_FORMATS", "5-6") } else { setup })
+    })
+    .await?;
+    cluster.http(0).call("/v1/cache/Set", &json!({"key": "k", "value": "kept"})).await?.done()?;
+    let is_refused = |node: &Node, factor: &str, code: i32, why: &str| -> Result<()> {
+        let refused = run(node, &format!("replicas raise {factor}"))?;
+        ensure!(refused.code == Some(code) && refused.err.contains(why), "{factor}: {refused:?}");
+        Ok(())
+    };
+    is_refused(&cluster.nodes[1], "3", 1, "only once all nodes have been upgraded")?;
+    let early = cluster.http(1).call("/v1/_/RaiseReplication", &json!({"factor": 3})).await?;
+    ensure!(early.code == 503 && early.text().contains("upgrade_pending"), "{}", early.text());
+
+    cluster.nodes[0].stop().await?;
+    cluster.nodes[0].setup.set_env("COMMONS_FORMATS", "6-7");
+    cluster.nodes[0].restart().await?;
+    let asked = &cluster.nodes[1];
+    // The raise is refused until the new format is active and the restarted node has reported.
+    let raises = || async { Ok((run(asked, "replicas raise 3")?.code == Some(0)).then_some(())) };
+    wait::until("the raise to be accepted", TIMEOUT, raises).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
+    is_refused(asked, "2", 1, "is 3, and cannot be lowered")?;
+    is_refused(asked, "5", 1, "need 5 nodes")?;
+    is_refused(asked, "8", 2, "1..=7")?;
+    let missing = cluster.http(1).call("/v1/_/RaiseReplication", &json!({})).await?;
+    ensure!(missing.code == 400 && missing.text().contains("between 1 and 7"), "{}", missing.text());
+
+    let tolerates = || async { Ok((cluster.status(1).await?["tolerates_failures"] == 1).then_some(())) };
+    wait::until("a cluster that tolerates a failure", TIMEOUT, tolerates).await?;
+    cluster.nodes[0].kill()?;
+    let read = || async {
+        let reply = cluster.http(1).call("/v1/cache/Get", &json!({"key": "k"})).await?;
+        Ok((reply.code != 503).then_some(reply))
+    };
+    ensure!(wait::until("a read without n1", TIMEOUT, read).await?.done()?["value"] == "kept");
     cluster.check_no_panic()
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
 
-const FOR_EVER_MS: u64 = 1_000_000;
+pub(super) const FOR_EVER_MS: u64 = 1_000_000;
 
 type Pair = [usize; 2];
 
@@ -19,7 +19,7 @@ pub(super) fn plan(seed: u64) -> Plan {
     Plan { groups: 4, clients: 1, chunk_bytes: 4_000, think_us: (60_000, 240_000), ..Plan::calm(seed, 5) }
 }
 
-fn pairs() -> impl Iterator<Item = Pair> {
+pub(super) fn pairs() -> impl Iterator<Item = Pair> {
     (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second]))
 }
 
@@ -39,7 +39,7 @@ pub(super) fn quorum_of(world: &World, group: GroupId) -> (Pair, usize) {
     ([leader, others[0]], others[1])
 }
 
-fn isolate(world: &mut World, side: &[usize], ms: u64) {
+pub(super) fn isolate(world: &mut World, side: &[usize], ms: u64) {
     for (inside, outside) in side.iter().flat_map(|inside| (0..5).map(move |outside| (*inside, outside))) {
         if !side.contains(&outside) {
             world.wires.cut(inside, outside, world.now + ms * MS);
@@ -162,7 +162,7 @@ impl Operator {
     }
 
     /// Restarts the lost nodes, first connected only to each other and then to the survivors. They must then exit.
-    fn restart_lost_nodes(&self, world: &mut World) -> Result<(), String> {
+    pub fn restart_lost_nodes(&self, world: &mut World) -> Result<(), String> {
         isolate(world, &self.lost, 4_000);
         self.lost.into_iter().for_each(|machine| world.at(0, Event::Start(machine)));
         run_for_ms(world, 4_000)?;
@@ -172,7 +172,7 @@ impl Operator {
     }
 }
 
-fn assert_detected(
+pub(super) fn assert_detected(
     mutant: RecoveryMutant,
     expected: &str,
     scenario: impl Fn(&mut World) -> Result<(), String>,

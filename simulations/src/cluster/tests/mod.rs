@@ -24,6 +24,7 @@ mod old_disks;
 mod partial_partitions;
 mod planned_moves;
 mod replacement;
+mod replication;
 mod seeds;
 mod worker_cost;
 mod yields;
