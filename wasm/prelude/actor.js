@@ -129,14 +129,28 @@ class Actor {
     scopeOf(this).effects.events.push(toJson({ name: text(name, "an event's name"), data }, "an event"));
   }
 
-  /** Deletes the actor's state, rows, timers and events when this message is committed. @param {never[]} args */
+  /** Deletes the actor's state, rows, timers and events when this message is committed. @param {unknown} actor */
+  static clear(actor) {
+    if (!(actor instanceof Actor)) throw new TypeError("Actor.clear takes the actor: write Actor.clear(this)");
+    const scope = scopeOf(actor);
+    if (!scope.turn.can_clear) throw new Error("an actor can be cleared once every node has been upgraded");
+    scope.cleared = toJson(Reflect.get(actor, "state"), "the state");
+  }
+}
+
+/** The members that an actor has since edition 2027. */
+class Actor2027 extends Actor {
+  /** @param {never[]} args */
   clear(...args) {
     // Neither `this.clear(key)` nor a dispatcher's `this[name](args)` means that everything should go.
     if (args.length) throw new TypeError("this.clear() deletes all of the actor's data, and takes no arguments");
-    const scope = scopeOf(this);
-    if (!scope.turn.can_clear) throw new Error("this.clear() can be used once every node has been upgraded");
-    scope.cleared = toJson(Reflect.get(this, "state"), "the state");
+    Actor.clear(this);
   }
+}
+
+/** Gives a class the members of its edition. @param {unknown} root The last of the class's own prototypes. */
+function addMembers(root) {
+  Object.setPrototypeOf(root, (rules().hasClearMethod ? Actor2027 : Actor).prototype);
 }
 
 /** An actor's ordered map. Reads see the writes that are not committed yet. */
@@ -228,7 +242,7 @@ function ownMethod(actor, method) {
 
 /** @param {object} prototype @returns {object[]} The prototypes that the script has defined, from the class upwards. */
 function ownPrototypes(prototype) {
-  const isBuiltIn = !prototype || prototype === Object.prototype || prototype === Actor.prototype;
+  const isBuiltIn = !prototype || prototype === Object.prototype || prototype === Actor.prototype || prototype === Actor2027.prototype;
   return isBuiltIn ? [] : [prototype, ...ownPrototypes(Object.getPrototypeOf(prototype))];
 }
 
@@ -293,7 +307,7 @@ function refuseLosses(Class, name) {
     const remedy = 'If older states need no change, write "upgrade(state) { return state; }"';
     throw new TypeError(`${name} has version ${Class.version}, so it needs an upgrade method. ${remedy}`);
   }
-  Object.setPrototypeOf(ownPrototypes(Class.prototype).at(-1), Actor.prototype);
+  addMembers(ownPrototypes(Class.prototype).at(-1));
   try {
     store(new Class().state, `the initial state of ${name}`);
   } catch (error) {
@@ -394,7 +408,7 @@ function printEffects({ effects, writes }) {
  * @param {Prepared} prepared @param {Turn} turn @param {object} env
  */
 async function runTurn({ Class, root, methods, privateFields }, turn, env) {
-  Object.setPrototypeOf(root, Actor.prototype);
+  addMembers(root);
   privateFields.forEach(noticePrivateField);
   const started = turn.messages.length > 1 ? Date.now() : 0;
   /** @type {Writes} */

@@ -14,6 +14,8 @@ const rulesWith = (since2027) => ({
   outlastsOutages: since2027,
   /** A value or work that would be lost is an error, instead of a line in the log. */
   refusesLosses: since2027,
+  /** Actors have `this.clear()`. Released classes may look that name up, and expect to find nothing. */
+  hasClearMethod: since2027,
 });
 
 const RULES_2026 = rulesWith(false);

@@ -19,6 +19,11 @@ use service_support_query::field_types::{self, TableTypes};
 use std::path::PathBuf;
 use wire::Edition;
 
+/// The member that actors have since edition 2027.
+const ACTOR_CLEAR: &str = "    /** Ends this actor. The open signature lets a class have its own `clear`. */
+    protected clear(...none: never[]): unknown;
+";
+
 #[derive(Args)]
 pub struct Types {
     /// The project's folder
@@ -213,8 +218,10 @@ impl Project {
         out += "}\n";
         out += &self.endpoints.typescript();
         let can_refuse = !self.actors.is_empty() || !self.workflows.is_empty() || self.endpoints.is_package();
+        let members = if self.edition > Edition::E2026 { ACTOR_CLEAR } else { "" };
+        let actor = include_str!("actor.d.ts.txt").replace("MEMBERS_OF_EDITION", members);
         let globals = [
-            if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
+            if self.actors.is_empty() { "" } else { &actor },
             if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
             if can_refuse { include_str!("refusal.d.ts.txt") } else { "" },
             client,
