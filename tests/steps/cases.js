@@ -129,6 +129,13 @@ const outdated = {
   },
   "a refund in a trigger": { body: REFUNDS, isTrigger: true, edition: 2027, expected: REFUNDED },
   "a refund with a key, afresh": { body: REFUNDS, retry: "afresh", hasKeys: true, expected: { error: "payment", ...REFUNDED } },
+  "a refund after a read, afresh": {
+    body: `if ((await read()).address === "old") { await refund("refund"); throw new Error("no address"); } await post("ship");`,
+    isEdited: true,
+    retry: "afresh",
+    hasKeys: true,
+    expected: { error: "may have made a refund", payments: ["refund"], accepted: [] },
+  },
   "a refund, as released": { body: REFUNDS, edition: 2026, expected: { ...REFUNDED, accepted: ["ship"], warning: "not undone" } },
   "a time budget, afresh": { body: HAS_BUDGET, retry: "afresh", expected: { accepted: ["a", "b", "c"] } },
   "a time budget from performance.now()": { body: HAS_BUDGET.replaceAll("Date", "performance"), expected: { accepted: ["a", "b", "c"] } },

@@ -11,8 +11,6 @@ pub(crate) const DB: &str = "db";
 pub(crate) const CACHE: &str = "cache";
 /// The payments that only take money from a wallet, and so cannot be refunds.
 pub(crate) const CHARGES: [&str; 3] = ["wallet.Debit", "wallet.Authorize", "wallet.Capture"];
-/// The payments that only give money back to a wallet, or add to it.
-pub(crate) const CREDITS: [&str; 2] = ["wallet.Credit", "wallet.Void"];
 /// The host reads the values of environment variables from it.
 pub(crate) const SECRET: &str = "secret";
 /// The scope that is needed to refer to secrets.

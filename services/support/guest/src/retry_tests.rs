@@ -6,8 +6,9 @@ use crate::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report
 use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
 use crate::host::RETRY_AFRESH;
 use crate::http::{HttpRequest, HttpResponse};
-use crate::journal::entry::digest;
+use crate::journal::entry::{Caller, Entry, Source, Write, digest};
 use crate::journal::mutants::{ACTIVE, Mutant};
+use crate::journal::pass::{Pass, Progress};
 use crate::journal::target::version;
 use crate::replies::{self, GuestService, Retriable};
 use crate::retries::is_final;
@@ -18,7 +19,7 @@ use futures::future::BoxFuture;
 use sdk::fetch::Fetched;
 use sdk::{Cx, Reason, Result, Sandbox, Service};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 use wire::endpoint::property::Property;
@@ -54,8 +55,13 @@ const CASES: &[Case] = &[
     ("afresh poll", 0, &["ok ready Debit"], &[Mutant::RenewKeyed, Mutant::KeepUnkeyed]),
     ("afresh payment", 0, &["stopped new Debit", "stopped new", "ok new Debit POST"], &[Mutant::EmptyAfterPayment]),
     ("afresh refund", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::EmptyAfterPayment]),
-    ("afresh sold out", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::TrustStatus]),
+    ("afresh sold out", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::IgnoreRefunds]),
 ];
+/// The programs that give up and refund without having seen a failed request. An earlier step has made the charge.
+const REFUNDING: [&str; 4] = ["lost race", "afresh lost race", "afresh not in stock", "afresh exception"];
+/// Every call through which code can give money back.
+const REFUNDS: [(&str, &str); 4] =
+    [("wallet", "Credit"), ("wallet", "Void"), ("wallet", "Transfer"), ("function", "Call")];
 const SEEDS: u64 = 60;
 /// The number of attempts after which there are no more faults.
 const CALM_FROM: u64 = 6;
@@ -186,6 +192,27 @@ impl Code<'_> {
         is_sent
     }
 
+    /// Leaves the request open unless the server is up and responds at once.
+    async fn post_in_race(&self, is_up: bool) -> bool {
+        let fetch = StreamCall::Fetch { request: Code::request(), follows_redirects: true, has_more: false };
+        let response = self.0.stream(1, fetch);
+        is_up && response.now_or_never().is_some()
+    }
+
+    /// Runs one of [`REFUNDING`], with a refund through `endpoint`, such as `wallet.Credit`.
+    async fn deliver_or_refund(&self, name: &str, endpoint: &str, is_up: bool) -> Result<()> {
+        let is_sent = match name {
+            "afresh not in stock" => self.status("jobs").await? == "ready" && self.post().await,
+            "afresh exception" => is_up && self.post().await,
+            _ => self.post_in_race(is_up).await,
+        };
+        if !is_sent {
+            let (service, endpoint) = endpoint.split_once('.').unwrap();
+            self.call(service, endpoint, json!({}), "order").await?;
+        }
+        require(is_sent)
+    }
+
     /// Runs a program that begins with a fetch, and records how that has ended.
     async fn record_result(&self, name: &str) -> Result<()> {
         let is_sent = self.post().await;
@@ -207,6 +234,9 @@ impl Code<'_> {
     async fn run(&self, name: &str, is_up: bool) -> Result<()> {
         if name.starts_with("afresh") {
             self.call(RETRY_AFRESH, "", json!({}), "").await?;
+        }
+        if let Some((name, endpoint)) = name.split_once(" through ") {
+            return self.deliver_or_refund(name, endpoint, is_up).await;
         }
         match name {
             "waiting" if self.status("jobs").await? == "ready" => self.pay("Debit", "").await,
@@ -304,7 +334,11 @@ impl Gateway for World {
 
     fn endpoint(&self, service: &str, _: &str) -> Option<Endpoint> {
         let mut command = Endpoint::of::<Start<World>>();
-        command.table_properties = if service == "wallet" { &[Property::SpendsMoney] } else { &[] };
+        command.table_properties = match service {
+            "wallet" => &[Property::SpendsMoney],
+            "function" => &[Property::RunsFunction],
+            _ => &[],
+        };
         Some(command)
     }
 
@@ -379,6 +413,44 @@ fn code_that_handles_a_failure_ends_correctly_or_is_stopped() {
         }
     }
     assert!(wrong.is_empty(), "wrong endings, each with a seed: {wrong:#?}");
+}
+
+#[test]
+fn nothing_is_delivered_after_a_refund_of_any_kind() {
+    for name in REFUNDING {
+        for (service, endpoint) in REFUNDS {
+            let program = format!("{name} through {service}.{endpoint}");
+            let refunded = format!("stopped new {endpoint}");
+            let allowed = [refunded.as_str(), "stopped new", "ok new POST"];
+            let endings = |seeds| (0..seeds).map(|seed| simulate(&program, 2027, seed));
+            let reached: BTreeSet<String> = endings(SEEDS).collect();
+            assert!(reached.contains(&refunded), "{program} has not refunded and stopped: {reached:?}");
+            assert!(reached.iter().all(|ending| allowed.contains(&ending.as_str())), "{program}: {reached:?}");
+
+            ACTIVE.set(Some(Mutant::IgnoreRefunds));
+            let delivers = endings(10 * SEEDS).any(|ending| ending.ends_with(&format!("{endpoint} POST")));
+            assert!(delivers, "{program} does not detect its mutant");
+            ACTIVE.set(None);
+        }
+    }
+}
+
+#[test]
+fn a_post_whose_body_was_still_arriving_at_a_refund_is_not_sent_again() {
+    let pass_over = |entries| {
+        let mut pass = Pass::new(entries, 0);
+        pass.set_gateway(Some(Arc::new(World::default())));
+        pass
+    };
+    let request = (digest(&"POST"), 1);
+    for (endpoint, is_sent_again) in [("wallet.Credit", false), ("function.Call", false), ("wallet.Debit", true)] {
+        let mut first = pass_over(vec![Entry::Caller(Caller::default()), Entry::Edition(2027)]);
+        first.open_fetches.insert(request, Progress::Receiving);
+        let (endpoint, body) = (String::from(endpoint), digest(&endpoint));
+        let payment = Write { endpoint, key: String::new(), number: 1, body, renewals: 0, cache_key: None };
+        assert!(first.begin_write(payment).is_ok());
+        assert_eq!(pass_over(first.entries).begin_fetch(request, Source::UnsafeFetch), is_sent_again);
+    }
 }
 
 #[test]

@@ -227,16 +227,18 @@ impl Effects {
         let name = self.lock().pass.bypassed_payment()?.name();
         Some(unsafe_retry(format!(
             "an earlier attempt may have made a payment with the call {name}, and the code no longer does the same up \
-             to that call, or would repeat a request that it may have refunded. Restore the earlier code, or begin \
-             again under a new id. A run can be retried with afresh and force"
+             to that call, or would repeat a request that it may have refunded. If the code has changed, restore it. \
+             Otherwise read each response to its end before that call, or make the call in a step of its own. To go \
+             on, begin again under a new id. A run can be retried with afresh and force"
         )))
     }
 }
 
 fn not_afresh(risk: &str) -> String {
     format!(
-        "the attempt is not repeated afresh, because {risk}. Give each payment a key and make refunds in a step of \
-         their own, or use retry: \"resume\". A run can be retried with force, which repeats payments without a key"
+        "the attempt is not repeated afresh, because {risk}. Give each debit a key, and make other payments and calls \
+         of code in a step of their own, or use retry: \"resume\". A run can be retried with force, which repeats \
+         payments without a key"
     )
 }
 

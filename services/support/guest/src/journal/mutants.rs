@@ -67,7 +67,7 @@ pub enum Mutant {
     /// A journal is emptied whatever payments it has.
     EmptyAfterPayment,
     /// Only a payment after a failed request is taken for a refund.
-    TrustStatus,
+    IgnoreRefunds,
     /// A write with a key gets a new request id when its journal is emptied.
     RenewKeyed,
     /// A write without a key keeps its request id when its journal is emptied.

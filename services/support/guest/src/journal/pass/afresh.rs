@@ -18,7 +18,7 @@ impl Pass {
         if may_follow_failure {
             return Some(format!("its call {last} may have made a payment after a request had failed"));
         }
-        paid.refund.map(|refund| format!("its call {} may have answered a reply with a refund", refund.name()))
+        paid.refund.map(|refund| format!("its call {} may have made a refund", refund.name()))
     }
 
     /// Returns the number of the operator's last request to empty the journal, or 0.

@@ -4,7 +4,7 @@
 //! it are therefore never made again, and no new effect may precede it.
 
 use super::{Pass, Rejection};
-use crate::built_in::{CHARGES, CREDITS};
+use crate::built_in::CHARGES;
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::journal::mutants::Mutant;
 use crate::journal::target;
@@ -20,10 +20,10 @@ pub struct Paid {
     in_progress: BTreeSet<RequestKey>,
     /// The fetches for which the code had stopped waiting.
     given_up: BTreeSet<RequestKey>,
-    /// The fetches that had no response at a credit, and so may have lost a race against a timer.
+    /// The fetches that had no complete response at a possible refund, and so may have lost a race.
     refunded: BTreeSet<RequestKey>,
     pub(super) follows_failure: bool,
-    /// A payment that may be a refund, because a reply before it may have reported a failure in its body.
+    /// The last payment that [may be a refund](may_be_refund).
     pub(super) refund: Option<Write>,
 }
 
@@ -55,12 +55,8 @@ impl Pass {
         let replies = latest_replies(&self.entries);
         let mut occurrences = BTreeMap::<Digest, u32>::new();
         let mut paid = Paid::default();
-        let (mut last, mut may_know_result) = (0, false);
+        let mut last = 0;
         for (at, entry) in self.entries.iter().enumerate() {
-            may_know_result |= match entry {
-                Entry::Reply(reply) => reply.is_fetch() || reply.source == Source::Read && !paid.payments.is_empty(),
-                _ => matches!(entry, Entry::Unanswered { .. }),
-            };
             let Some(write) = entry.write().filter(|write| self.may_pay(write)) else { continue };
             let request = digest(&(write.body, &write.key));
             let occurrence = occurrences.entry(request).or_default();
@@ -69,7 +65,7 @@ impl Pass {
             if !is_refused && !replies.get(&(request, *occurrence)).is_some_and(|reply| shows_no_effect(reply)) {
                 paid.payments.push(write.clone());
                 last = at;
-                if may_know_result && !is_one_of(&CHARGES, write) && !Mutant::TrustStatus.is_on() {
+                if may_be_refund(write) {
                     paid.refund = Some(write.clone());
                 }
             }
@@ -153,8 +149,7 @@ impl Pass {
         if !self.open_fetches.is_empty() && self.protects_payments() && self.may_pay(write) {
             for (request, progress) in &self.open_fetches {
                 let is_given_up = *progress == Progress::GivenUp;
-                let may_be_refunded = *progress == Progress::Waiting && is_one_of(&CREDITS, write);
-                let entry = Entry::Unanswered { request: *request, is_given_up, may_be_refunded };
+                let entry = Entry::Unanswered { request: *request, is_given_up, may_be_refunded: may_be_refund(write) };
                 if !self.entries.contains(&entry) {
                     self.entries.push(entry);
                 }
@@ -180,9 +175,11 @@ impl Pass {
     }
 }
 
-fn is_one_of(endpoints: &[&str], write: &Write) -> bool {
+/// Returns whether a payment may give money back. What precedes it says nothing, because code can give up for reasons
+/// that no journal shows, such as an exception, the body of a reply or the number of the attempt.
+fn may_be_refund(write: &Write) -> bool {
     let endpoint = write.endpoint.strip_prefix("host.").unwrap_or(&write.endpoint);
-    endpoints.iter().any(|name| name.eq_ignore_ascii_case(endpoint))
+    !CHARGES.iter().any(|name| name.eq_ignore_ascii_case(endpoint)) && !Mutant::IgnoreRefunds.is_on()
 }
 
 fn latest_replies(entries: &[Entry]) -> BTreeMap<RequestKey, &Observed> {
