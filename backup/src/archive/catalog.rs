@@ -234,12 +234,25 @@ impl Range {
     }
 }
 
-/// Fails if a cluster has left the history of `newest`, and has no backup yet. The newest data may then be a clone's.
-async fn refuse_forked(store: &dyn Store, newest: &Manifest) -> Result<(), Error> {
+/// Returns a warning for each copy of the cluster that has left the history of `newest`. The copy that kept the id may be
+/// the clone, so this fails unless `wanted` names that id, even if the other copy has no backup yet.
+async fn check_forks(store: &dyn Store, wanted: &Wanted, newest: &Manifest) -> Result<Vec<String>, Error> {
     let Manifest { cluster, name, .. } = newest;
-    let Some(fork) = Fork::list(store).await?.into_iter().find(|fork| fork.from == *cluster) else { return Ok(()) };
-    let clusters = format!("{cluster} (newest backup {name}), {} ({}; no backup yet)", fork.history, fork.lineage());
-    Err(Error::SeveralClusters { store: store.to_string(), clusters })
+    let mut forks = if wanted.name.is_none() { Fork::list(store).await? } else { Vec::new() };
+    forks.retain(|fork| fork.from == *cluster);
+    if let Some(fork) = forks.first().filter(|_| wanted.cluster.is_empty()) {
+        let clusters =
+            format!("{cluster} (newest backup {name}), {} ({}; no backup yet)", fork.history, fork.lineage());
+        return Err(Error::SeveralClusters { store: store.to_string(), clusters });
+    }
+    let warning = |fork: &Fork| {
+        format!(
+            "this may be the data of a clone. The other copy is --cluster {}, which {}",
+            fork.history,
+            fork.lineage()
+        )
+    };
+    Ok(forks.iter().map(warning).collect())
 }
 
 /// Chooses the backup and the point to restore. It fails if the store has several clusters, unless `wanted` selects one
@@ -257,9 +270,7 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
             newest => newest?,
         },
     };
-    if wanted.name.is_none() && wanted.cluster.is_empty() {
-        refuse_forked(store, &newest).await?;
-    }
+    let of_forks = check_forks(store, wanted, &newest).await?;
     if wanted.name.is_some() && wanted.at_ns.is_none() {
         let point_ns = whole_ms(newest.taken_ns);
         return Ok(Route { manifest: newest, point_ns, warnings: Vec::new(), parts: Vec::new() });
@@ -295,6 +306,7 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
     let is_distant = wanted.at_ns.is_some() && at_ns.saturating_sub(route.point_ns) > USUAL_DISTANCE_NS;
     let distant = || format!("the last restore point before {} is much earlier, at {point}", Rfc3339(whole_ms(at_ns)));
     route.warnings.extend(gap.or_else(|| is_distant.then(distant)));
+    route.warnings.extend(of_forks);
     if let Some(lineage) = newest.lineage([]).filter(|_| is_successor) {
         let cluster = &newest.cluster;
         route.warnings.push(format!("this is cluster {cluster:.8}, which was {lineage}; --cluster chooses another"));

@@ -81,6 +81,10 @@ async fn restore_asks_although_the_original_has_stopped_before_its_first_backup_
     assert!(original.prune(&store, None).await.unwrap().removed.is_empty());
     let asked = restore_newest(&store, &original.world, "").await.unwrap_err().to_string();
     assert!(asked.contains(&original.history().await) && asked.contains("no backup yet"), "{asked}");
+    // The cluster's id now selects the clone.
+    let by_id = Wanted { cluster: original.agent.first_history().id, ..Wanted::default() };
+    let warnings = choose(&store, &by_id, original.world.now_ns()).await.unwrap().warnings.concat();
+    assert!(warnings.contains(&format!("--cluster {}", original.history().await)), "{warnings}");
 }
 
 #[tokio::test(start_paused = true)]

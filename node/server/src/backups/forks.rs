@@ -60,7 +60,8 @@ impl Records {
             severity: "error".into(),
             what: format!(
                 "another copy of this cluster has written to {location}. Either one of the two is a clone, or this one \
-                 has lost writes because its disks were rolled back. Its backups now have the id {history}"
+                 has lost writes because its disks were rolled back or its meta group was rebuilt. Its backups \
+                 now have the id {history}"
             ),
             mend: format!(
                 "if there is a clone, give it another backup.to. After a rollback, recover the writes with commons \
