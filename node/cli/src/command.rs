@@ -96,7 +96,7 @@ pub enum Command {
     },
     /// Remove running or dead nodes from the cluster permanently
     Remove(crate::operate::RemoveArgs),
-    /// Compare the replicas of each group, replace one that differs, or raise their number
+    /// Compare or replace replicas, or raise their number
     #[command(subcommand)]
     Replicas(crate::operate::ReplicasVerb),
     /// Confirm a large jump of the system clock
