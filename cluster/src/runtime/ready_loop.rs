@@ -2,7 +2,7 @@
 //! its effects into jobs for the other threads.
 
 use super::applier::ApplyJob;
-use super::disk::DiskPressure;
+use super::disk::{DiskLevel, DiskPressure};
 use super::fsync_times::DiskSpeed;
 use super::leadership::Leaderships;
 use super::request::{ChangeDone, LoopRequest, ViewsDone};
@@ -107,6 +107,7 @@ impl ReadyLoop {
         let inputs: Vec<Input> =
             requests.filter_map(|request| self.input(request, &mut jobs, &mut view_requests)).collect();
         let inputs = inputs.into_iter().chain(self.transfer_leaderships(now)).collect();
+        self.core.set_disk_low(self.disk.level() > DiskLevel::Fine);
         self.core.turn(inputs, now, &mut self.effects);
         let is_answer = |effect: &Effect| matches!(effect, Effect::Answer { .. });
         let (answers, effects): (Vec<_>, Vec<_>) = std::mem::take(&mut self.effects).into_iter().partition(is_answer);
@@ -281,6 +282,9 @@ impl ReadyLoop {
                 .peers
                 .iter()
                 .filter(|peer| peer.active && view.conf.votes(peer.replica) && self.disk.may_lead(peer.replica));
+            // A peer that lacks only a few entries may still lack many megabytes.
+            let is_any_caught_up = able.clone().any(|peer| peer.caught_up);
+            let able = able.filter(|peer| peer.caught_up || !is_any_caught_up);
             let to = transferee(view.group, turn, able.map(|peer| (peer.replica, peer.matched)).collect())?;
             Some(Input::Transfer { group: view.group, to })
         };

@@ -27,6 +27,9 @@ async fn restart(cluster: &mut Cluster, number: usize, live_nodes: &LiveNodes) -
     println!("{handed_over}");
     cluster.nodes[number].restart().await?;
     cluster.settled(TIMEOUT).await?;
+    let http = cluster.http(number);
+    let is_caught_up = || async { Ok((http.get("/readyz?caught_up").await?.code == 200).then_some(())) };
+    wait::until("the node to catch up", TIMEOUT, is_caught_up).await?;
     Ok(took)
 }
 

@@ -1,7 +1,7 @@
 //! `_.Doctor`, which lists the problems of a cluster together with their remedies.
 
 use super::api::{DoctorResponse, Finding};
-use super::groups::{lag, leader};
+use super::groups::leader;
 use super::moves::moves;
 use super::nodes::{heard, is_dead, is_unreachable};
 use crate::health::{Health, LINK_REMEDY, NetworkHealth, Problem};
@@ -12,9 +12,6 @@ use cluster::meta::{DesiredState, NodeRow, eviction};
 use cluster::trust::rotation::Phase;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
-
-/// A replica that lags by more entries than this is reported.
-const LAG_ENTRIES_MAX: u64 = 10_000;
 
 /// Returns all findings, the most severe first. `services` are those of this binary, and `parked` is the first page of
 /// dead letters.
@@ -30,9 +27,7 @@ pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Optio
     findings.extend([without_leader(seen, &unreachable), dead(seen, network), excluded(seen)].concat());
     findings.extend(health.symptoms().into_iter().map(error));
     findings.extend([no_spare_voter(seen, health), stuck(seen, network)].concat());
-    findings.extend(
-        [behind(seen), mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat(),
-    );
+    findings.extend([mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat());
     findings.extend(parked.and_then(dead_letters));
     findings.extend(health.work().problems().into_iter().map(|(what, mend)| finding(WARNING, what, mend)));
     findings.extend(health.work().closed_tables().map(|(what, mend)| finding(ERROR, what, mend)));
@@ -172,26 +167,6 @@ fn stuck(seen: &Overview, network: &NetworkHealth) -> Vec<Finding> {
         .into_iter()
         .map(|waits| finding(WARNING, format!("replica moves wait for {waits}"), "`commons moves` shows the details"));
     found.collect()
-}
-
-fn behind(seen: &Overview) -> Vec<Finding> {
-    let lagging = |group: GroupId| {
-        let (_, report) = leader(seen, group)?;
-        let lags = |placed: &&cluster::topology::Placement| {
-            !is_dead(seen, placed.node) && lag(report, placed).is_some_and(|lag| lag > LAG_ENTRIES_MAX)
-        };
-        let nodes: Vec<NodeId> = seen.meta.topology.of(group).filter(lags).map(|placed| placed.node).collect();
-        (!nodes.is_empty()).then(|| format!("group {} on {}", group.0, list(nodes)))
-    };
-    let found: Vec<String> = seen.meta.topology.all().filter_map(lagging).collect();
-    match found.is_empty() {
-        true => vec![],
-        false => vec![finding(
-            WARNING,
-            format!("replicas are far behind their leaders: {}", found.join("; ")),
-            "they normally catch up by themselves; if not, check that node's disk and network",
-        )],
-    }
 }
 
 fn mixed(seen: &Overview) -> Vec<Finding> {

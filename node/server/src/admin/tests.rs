@@ -192,6 +192,16 @@ fn a_node_that_another_node_hears_is_not_called_down() {
 }
 
 #[test]
+fn a_voter_that_has_not_caught_up_is_no_redundancy() {
+    let mut health = Health::default();
+    health.network.running.insert(NodeId(3));
+    health.reports.push(health::Report { behind: vec![(GroupId(2), NodeId(3))], ..Default::default() });
+    let found = said(&doctor::doctor(&whole(3), &health, &[], None));
+    assert!(found.contains("error: n3 has not caught up in groups 2"), "{found}");
+    assert!(found.contains("error: the cluster tolerates 0 failures"), "{found}");
+}
+
+#[test]
 fn a_stalled_voter_is_no_redundancy() {
     let mut health = Health::default();
     health.network.running.insert(NodeId(3));

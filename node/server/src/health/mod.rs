@@ -3,6 +3,7 @@
 //! It has two sources, and neither needs a quorum: the transport's reports on links, and the [`Report`] in which each
 //! node describes itself and the groups that it leads. `telemetry::health` makes and exchanges the latter.
 
+pub mod catching_up;
 pub mod disks;
 pub mod name_servers;
 mod network;
@@ -31,6 +32,9 @@ pub struct Report {
     pub unready: Option<String>,
     pub unready_seconds: u64,
     pub stalled: Vec<Stalled>,
+    /// The voters that are not caught up, by group and node. Those on nodes that are down are included, so that they do
+    /// not pass for healthy when they return.
+    pub behind: Vec<(GroupId, NodeId)>,
     pub oldest_message: Option<OldestMessage>,
     pub silent_name_servers: Vec<String>,
     /// The losses of archived writes that the operator has not accepted. Only the node that archives counts them.
@@ -79,6 +83,18 @@ impl Health {
         !self.full.contains(&node)
             && self.network.broken_links.keys().all(|link| link.1 != node)
             && !self.stalled_on(node).any(|stalled| stalled.group == group)
+            && !self.groups_behind(node).any(|behind| behind == group)
+    }
+
+    /// Returns the groups in which the node's voter is not caught up. A group may be listed twice.
+    fn groups_behind(&self, node: NodeId) -> impl Iterator<Item = GroupId> {
+        let all = self.reports.iter().flat_map(|report| &report.behind);
+        all.filter(move |(_, on)| *on == node).map(|(group, _)| *group)
+    }
+
+    /// Whether any running node has a voter that is not caught up.
+    pub fn is_catching_up(&self) -> bool {
+        self.network.running.iter().any(|node| self.groups_behind(*node).next().is_some())
     }
 
     /// Returns the groups in which the node's replica makes no progress.
@@ -127,7 +143,8 @@ impl Health {
         links.chain(names).collect()
     }
 
-    /// Returns the nodes that stay unready, the snapshots that do not fit, the stalled replicas, and the oldest stuck message.
+    /// Returns the nodes that stay unready, the snapshots that do not fit, the replicas that are stalled or behind,
+    /// and the oldest stuck message.
     pub fn symptoms(&self) -> Vec<Problem> {
         let unready = self.reports.iter().filter(|report| report.unready_seconds >= UNREADY_SECONDS_MAX);
         let unready = unready.filter_map(|Report { node, unready, unready_seconds, .. }| {
@@ -140,12 +157,19 @@ impl Health {
             let what = format!("replicas on {node} have not advanced for {seconds} s, in groups {}", groups.join(", "));
             (what, "check that node's disk, links and log; a replica that is receiving a snapshot only needs time")
         });
+        let behind = self.network.running.difference(&self.network.unreachable).filter_map(|node| {
+            let (groups, stalled): (BTreeSet<_>, _) = (self.groups_behind(*node).collect(), self.stalled_groups(*node));
+            let groups: Vec<String> = groups.difference(&stalled).map(|group| group.0.to_string()).collect();
+            let what = format!("{node} has not caught up in groups {}", groups.join(", "));
+            let remedy = "wait before you stop another node; if this persists, check that node's disk and links";
+            (!groups.is_empty()).then_some((what, remedy))
+        });
         let message = self.oldest_message().filter(|message| message.is_stuck).map(|message| {
             let OldestMessage { service, group, seconds, .. } = message;
             let what = format!("a message to {service} in group {} has waited for {seconds} s", group.0);
             (what, "that group needs a leader with free disk space and a current binary; commons outbox lists the messages")
         });
         let shortages = self.reports.iter().filter_map(|report| report.disk.problem(report.node));
-        unready.chain(shortages).chain(stalled).chain(message).collect()
+        unready.chain(shortages).chain(stalled).chain(behind).chain(message).collect()
     }
 }

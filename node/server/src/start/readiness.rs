@@ -80,6 +80,10 @@ impl Status for Readiness {
         Ok(())
     }
 
+    fn caught_up(&self) -> Result<(), String> {
+        self.node.caught_up()
+    }
+
     fn active_format(&self) -> Format {
         self.node.active_format()
     }

@@ -4,6 +4,7 @@
 
 use super::{ANSWER_WITHIN, Question, json};
 use crate::backups::Backups;
+use crate::health::catching_up::{Followers, is_caught_up, may_have_missed_writes};
 use crate::health::disks::{self, DiskReport};
 use crate::health::progress::{Progress, pending};
 use crate::health::{OldestMessage, Report, Stalled, Work, name_servers};
@@ -16,9 +17,11 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use wire::Format;
-use wire::ids::NodeId;
+use wire::ids::{GroupId, NodeId, ReplicaId};
 
 const ROUND_SECONDS: u64 = 2;
+/// Catching up is measured and exchanged more often, because a rolling restart waits for it.
+const QUICK_ROUND: Duration = Duration::from_millis(500);
 /// The outboxes are read less often, because that takes a seek for each service in each group.
 const OUTBOX_ROUND_SECONDS: u64 = 5;
 /// A message is stuck once it has stayed the oldest for this many rounds. That is longer than a failover takes.
@@ -35,7 +38,11 @@ pub(super) struct HealthMonitor {
 }
 
 fn rounds(seconds: u64) -> Interval {
-    let mut rounds = interval(Duration::from_secs(seconds));
+    rounds_of(Duration::from_secs(seconds))
+}
+
+fn rounds_of(length: Duration) -> Interval {
+    let mut rounds = interval(length);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
     rounds
 }
@@ -44,6 +51,9 @@ impl HealthMonitor {
     /// Each measurement has its own loop, because the fault that one of them finds may block another.
     pub async fn run(self: Arc<Self>) {
         futures::join!(
+            self.watch_own_voters(),
+            self.watch_followers(),
+            self.watch_readiness(),
             self.watch_replicas(),
             self.watch_messages(),
             self.watch_work(),
@@ -58,10 +68,12 @@ impl HealthMonitor {
         let (node, unready) = (self.status.node, self.status.ready().err());
         let (lost_writes, has_archive_gap) = (self.backups.lost_writes(), self.backups.has_archive_gap());
         let disk = DiskReport::of(&self.status.member);
-        Report { node, unready, disk, lost_writes, has_archive_gap, ..self.measured.borrow().clone() }
+        let mut report = Report { node, unready, disk, lost_writes, has_archive_gap, ..self.measured.borrow().clone() };
+        report.behind.extend(self.status.catching_up.borrow().iter().flatten().map(|group| (*group, node)));
+        report
     }
 
-    async fn exchange(&self) {
+    async fn watch_readiness(&self) {
         let mut rounds = rounds(ROUND_SECONDS);
         loop {
             rounds.tick().await;
@@ -69,11 +81,21 @@ impl HealthMonitor {
             self.measured.send_modify(|report| {
                 report.unready_seconds = if is_fine { 0 } else { report.unready_seconds + ROUND_SECONDS };
             });
+        }
+    }
+
+    async fn exchange(&self) {
+        let mut rounds = rounds(ROUND_SECONDS);
+        loop {
+            rounds.tick().await;
             let meta = self.status.member.meta().borrow().clone();
             let others = meta.nodes.iter().filter(|row| row.node != self.status.node && meta.active >= Format::V6);
             let asked: Vec<_> = others.map(|row| self.ask(row.node)).collect();
             let answers = join_all(asked).await;
             self.status.reports.send_replace(answers.into_iter().flatten().chain([self.report()]).collect());
+            if self.status.health().is_catching_up() {
+                rounds.reset_after(QUICK_ROUND);
+            }
         }
     }
 
@@ -81,6 +103,38 @@ impl HealthMonitor {
         let asked =
             self.status.network.call(node, kind::OBSERVE, json(&Question::Health), Instant::now() + ANSWER_WITHIN);
         serde_json::from_slice(&asked.await.ok()?).ok()
+    }
+
+    /// Runs until each voter with which this node started has caught up once, or has left the node.
+    async fn watch_own_voters(&self) {
+        let mut voters = self.status.member.group_views().await;
+        voters.retain(may_have_missed_writes);
+        let groups: Vec<GroupId> = voters.iter().map(|view| view.group).collect();
+        self.status.catching_up.send_replace(Some(groups));
+        let watched: Vec<_> = voters.iter().map(|view| self.watch_own_voter(view.group, view.replica)).collect();
+        join_all(watched).await;
+    }
+
+    async fn watch_own_voter(&self, group: GroupId, replica: ReplicaId) {
+        let mut rounds = rounds_of(QUICK_ROUND / 5);
+        while self.status.slots[&group].replica() == Some(replica) {
+            rounds.tick().await;
+            if is_caught_up(&self.status.handles[&group]).await {
+                break;
+            }
+        }
+        self.status.catching_up.send_modify(|groups| groups.iter_mut().for_each(|all| all.retain(|it| *it != group)));
+    }
+
+    async fn watch_followers(&self) {
+        let (mut rounds, mut followers) = (rounds_of(QUICK_ROUND), Followers::default());
+        loop {
+            rounds.tick().await;
+            let behind = followers.record(&self.status.member.group_views().await);
+            let meta = self.status.member.meta().borrow().clone();
+            let placed = |(group, replica)| Some((group, meta.topology.node_of(group, replica)?));
+            self.measured.send_modify(|report| report.behind = behind.into_iter().filter_map(placed).collect());
+        }
     }
 
     async fn watch_replicas(&self) {

@@ -230,6 +230,7 @@ impl Observer {
         let dropped = links.raft_dropped_full + links.raft_dropped_unreachable + links.raft_dropped_too_long;
         sheet.counter("raft_frames_sent", "Consensus frames sent to other nodes", links.raft_sent);
         sheet.counter("raft_frames_received", "Consensus frames received from other nodes", links.raft_received);
+        sheet.counter("raft_received_bytes", "The size of the consensus frames received", links.raft_received_bytes);
         sheet.counter("raft_frames_dropped", "Consensus frames that could not be sent", dropped);
         sheet.counter("peer_dials_failed", "Failed attempts to connect to another node", links.failed);
         sheet.counter("snapshots_sent", "Snapshots sent to other nodes", links.snapshots_sent);

@@ -10,7 +10,7 @@
 //! | `PUT`, `GET`, `HEAD`, `DELETE /v1/file/PROJECT/PATH` | yes | a file's bytes, of any size: see `files` |
 //! | `GET /v1/_/outcome/{request id}` | yes | what became of the calls with this id (P6); `?fence=1` makes that final |
 //! | `GET /healthz` | no | 200 while the process runs |
-//! | `GET /readyz` | no | 200 once calls are served, otherwise 503 and what the node waits for |
+//! | `GET /readyz` | no | 200 once calls are served, otherwise 503 and what the node waits for. With `?caught_up`, it also waits for its replicas |
 //! | `GET /status` | yes | the cluster as this node sees it |
 //! | `POST /mcp`, `/mcp/compact` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
 //! | `GET /metrics` | yes | this node's metrics in OpenMetrics |

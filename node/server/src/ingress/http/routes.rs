@@ -8,7 +8,7 @@ use super::{
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{Method, StatusCode, request::Parts};
+use axum::http::{Method, StatusCode, Uri, request::Parts};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use std::sync::Arc;
@@ -53,8 +53,11 @@ pub(super) fn plain_call<'a>(ingress: &'a IngressState, parts: &'a Parts) -> Opt
     }
 }
 
-async fn ready(State(ingress): State<Arc<IngressState>>) -> Response {
-    match ingress.status.ready() {
+/// Any other query is ignored, as it has always been.
+async fn ready(State(ingress): State<Arc<IngressState>>, uri: Uri) -> Response {
+    let mut parameters = uri.query().unwrap_or_default().split('&');
+    let is_strict = parameters.any(|it| matches!(it, "caught_up" | "caught_up=" | "caught_up=true" | "caught_up=1"));
+    match ingress.status.ready().and_then(|()| if is_strict { ingress.status.caught_up() } else { Ok(()) }) {
         Ok(()) => "ready\n".into_response(),
         Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {why}\n")).into_response(),
     }
