@@ -6,6 +6,14 @@ use super::file::{self, FileError};
 use super::{KeyId, Secret};
 use std::io;
 use std::path::{Path, PathBuf};
+use wire::Format;
+
+/// Returns whether the nodes of a cluster in this format may have sources. An earlier release can neither read the
+/// encrypted secret file after a rollback, nor check the sources before a rotation.
+pub fn is_supported(active: Format) -> bool {
+    // Gate: secret sources.
+    active >= Format::V7
+}
 
 /// The secrets that a source listed when it was read.
 #[derive(Clone, Debug)]
@@ -44,6 +52,11 @@ pub enum SourceError {
          keep it for as long as you keep backups that need it", .0.display()
     )]
     EarlierSecret(PathBuf),
+    #[error(
+        "--secret-source needs a cluster whose upgrade is finished. Start this node without it, and add the flag once \
+         all nodes have run this release"
+    )]
+    UpgradePending,
 }
 
 impl Source {

@@ -164,6 +164,23 @@ async fn a_node_adopts_a_source_that_matches_is_restored_with_it_and_leaves_it()
     node.check_no_panic()
 }
 
+#[tokio::test]
+async fn a_source_is_refused_while_the_cluster_can_go_back_to_an_earlier_release() -> Result<()> {
+    let mut node = small()?.env("COMMONS_FORMATS", "5-6").start().await?;
+    let mut joiner = small()?;
+    list(&joiner, &[&secret("show", &node)?])?;
+    let path = source(&joiner);
+    joiner.set("--secret-source", &path);
+    joiner.set("--join", node.listen().to_string());
+    let mut joiner = joiner.spawn()?;
+    let exit = joiner.ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("upgrade is finished"), "{}", exit.stderr);
+    node.kill()?;
+    node.setup.clear_overrides();
+    node.setup.set("--secret-source", &path);
+    refuse_start(&mut node, "upgrade is finished").await
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rotation_waits_for_every_source_and_survives_restarts_a_missed_end_and_a_recovery() -> Result<()> {
     let [old, new, unused] = [succeed("secret new")?, succeed("secret new")?, succeed("secret new")?];

@@ -5,8 +5,7 @@ use crate::meta::Meta;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::trust::KeyId;
 use crate::trust::rotation::Begin;
-use crate::trust::source::Source;
-use wire::Format;
+use crate::trust::source::{self, Source};
 use wire::ids::NodeId;
 
 /// What the meta leader knows about a node's source.
@@ -33,8 +32,7 @@ impl MemberState {
 
     /// Asks all nodes about their sources, and returns why the rotation must not begin yet.
     pub(super) async fn check_sources(&self, meta: &Meta, asked: &Begin) -> Result<(), String> {
-        // Gate: secret sources.
-        let can_ask = meta.active >= Format::V7;
+        let can_ask = source::is_supported(meta.active);
         let listings = meta.nodes.iter().map(|row| async move {
             let listing = match row.node {
                 node if node == self.me() => self.listed_secrets().map_or(Listing::NoSource, Listing::Lists),
@@ -74,9 +72,9 @@ fn check(listings: &[(NodeId, Listing)], from: KeyId, to: KeyId) -> Result<(), S
         return Ok(());
     }
     Err(format!(
-        "the rotation has not begun, because {}. Every node must run, and every --secret-source must list the new \
-         secret on its first line and the old one below it. A node reads a changed systemd credential only when it \
-         restarts",
+        "the rotation has not begun, because {}. Run this command on a node that has a --secret-source, while all \
+         nodes run and every source lists the new secret on its first line and the old one below it. A node reads a \
+         changed systemd credential only when it restarts",
         obstacles.join(", and ")
     ))
 }

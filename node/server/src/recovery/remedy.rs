@@ -70,7 +70,7 @@ fn choose(has_replicas: Option<bool>, for_only_copy: &str) -> String {
 
 /// Returns whether other nodes hold the data of this directory, or `None` if its cached metadata cannot be read.
 fn has_replicas(data: &Path) -> Option<bool> {
-    let keyring = secrets::load(&data.join(secrets::FILE)).ok()?.keyring().ok()?;
+    let keyring = secrets::load_directory(data, None).ok()?.keyring().ok()?;
     let meta = cached_meta::load(data, &keyring).ok()??.meta;
     Some(Identity::peek(data).map_or(meta.is_replicated(), |me| replication::has_copies(&meta, me.node)))
 }

@@ -1,12 +1,12 @@
 //! Gives a data directory its identity: the cluster secret, a cluster id and a node id. An empty directory gets them by
 //! creating a cluster or by joining one.
 
-use super::{Config, Options};
+use super::{Config, Options, secret_source};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::waiting::Waiting;
 use crate::bootstrap::formation::{self, Formed, List};
 use crate::bootstrap::join::{self, Joined};
-use crate::bootstrap::{formats, restored_copies, secret_source, token};
+use crate::bootstrap::{formats, restored_copies, token};
 use crate::error::StartError;
 use crate::ingress::rpc;
 use crate::shutdown;

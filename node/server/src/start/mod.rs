@@ -20,6 +20,7 @@ mod open_files;
 mod own_name;
 mod readiness;
 mod removed;
+mod secret_source;
 mod serve;
 
 pub use budget::MEMORY_MIN;
