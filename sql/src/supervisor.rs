@@ -20,7 +20,9 @@ use wire::error::reasons::OVERLOADED;
 
 /// The most memory that one query gets, however large the node's budget is.
 const QUERY_BYTES_MAX: u64 = 1 << 30;
-/// How many queries a node runs at once. Each gets an equal share of the budget.
+/// The budget divided by this is the most memory that one query gets.
+const BUDGET_DIVISOR: u64 = 4;
+/// How many queries a node runs at once.
 const QUERIES_MAX: usize = 4;
 /// How many of them may belong to one account.
 const ACCOUNT_QUERIES_MAX: usize = 2;
@@ -56,7 +58,7 @@ impl Supervisor {
 
 impl Engine for Supervisor {
     fn set_memory_budget(&self, bytes: u64) {
-        self.query_bytes.get_or_init(|| QUERY_BYTES_MAX.min(bytes / QUERIES_MAX as u64));
+        self.query_bytes.get_or_init(|| QUERY_BYTES_MAX.min(bytes / BUDGET_DIVISOR));
     }
 
     fn start(&self, account: Arc<str>, time: Duration) -> BoxFuture<'_, Result<Box<dyn Session>, Error>> {
@@ -129,6 +131,14 @@ impl Process {
 impl Session for Process {
     fn set_comparisons(&mut self, comparisons: Comparisons) {
         self.comparisons = comparisons;
+    }
+
+    fn memory_limit(&self) -> Option<u64> {
+        Some(self.memory_bytes)
+    }
+
+    fn lower_memory_limit(&mut self, bytes: u64) {
+        self.memory_bytes = self.memory_bytes.min(bytes);
     }
 
     fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>> {

@@ -31,6 +31,7 @@ pub mod port;
 pub mod providers;
 pub mod python;
 pub mod slow_server;
+pub mod small_node;
 pub mod visitor;
 pub mod wait;
 

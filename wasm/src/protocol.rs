@@ -28,6 +28,7 @@ pub enum ToWorker {
         id: u64,
         account: String,
         source: Source,
+        granted_bytes: u64,
     },
     Unload {
         program: u64,
@@ -41,6 +42,8 @@ pub enum ToWorker {
         lockstep: Option<Start>,
         replay: Option<Replay>,
         is_step: bool,
+        /// The memory that the guest may use before it must ask for more.
+        granted_bytes: u64,
         /// The cluster's time when the message was sent.
         now: Option<Rfc3339>,
     },
@@ -54,6 +57,11 @@ pub enum ToWorker {
         call: u32,
         reply: Reply,
         now: Option<Rfc3339>,
+    },
+    /// Answers `Grow` with the new total, or with `None` if the node will never have that much.
+    Granted {
+        id: u64,
+        bytes: Option<u64>,
     },
     Cancel {
         id: u64,
@@ -81,9 +89,15 @@ pub enum FromWorker {
     Idle {
         id: u64,
     },
+    /// The guest needs this much memory in total, and waits for `Granted`.
+    Grow {
+        id: u64,
+        bytes: u64,
+    },
     Done {
         id: u64,
         report: Report,
+        used_bytes: u64,
     },
 }
 

@@ -6,6 +6,7 @@ mod backups;
 mod clones;
 mod diagnosis;
 mod forty_days;
+mod memory_pool;
 mod package;
 mod partial_partitions;
 mod replication;

@@ -28,6 +28,7 @@ mod isolation;
 mod kept_defaults;
 mod large;
 mod mcp;
+mod memory_pool;
 mod nginx;
 mod npm_clients;
 mod observe;

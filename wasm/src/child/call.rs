@@ -30,11 +30,11 @@ pub struct Call {
     pub started: Instant,
     /// The virtual clock and randomness that replace the real ones while the guest is being tested.
     pub simulated: Option<Simulated>,
-    /// The limit on the memory of all guests together.
+    /// About how much memory the node has for all guests together.
     pub shared_memory_bytes: u64,
     /// The memory that the engine needs for itself, which the guest gets on top of its limit.
     pub engine_bytes: usize,
-    /// Whether the guest is a step of a workflow, which waits for memory that others are using.
+    /// Whether the guest is a step of a workflow, whose clock stops while it waits for memory.
     pub is_step: bool,
     /// The call's registration with the scheduler. It is `None` once the call has ended.
     running: Option<Running>,
@@ -124,7 +124,7 @@ impl Call {
         if more == 0 { Ok(()) } else { self.grow(more).map(drop) }
     }
 
-    /// Releases the call's share of the cores and the memory. This is needed when its wasmtime store is kept for reuse.
+    /// Releases the call's share of the cores. This is needed when its wasmtime store is kept for reuse.
     pub fn end(&mut self) {
         self.running = None;
     }
@@ -136,22 +136,37 @@ impl Call {
             let mib = self.limits.memory_bytes >> 20;
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
-        let (bytes, max) = (bytes as u64, self.shared_memory_bytes);
-        if self.memory_bytes as u64 > max / 2 {
-            let why = "the function needs more memory than this node has for the functions of one account";
+        let total = self.memory_bytes as u64;
+        if total > self.shared_memory_bytes / 2 {
+            let why = "the function needs more memory than this node has for one call";
             return Err(Failure::Limit(why.into()).into());
         }
-        let reserve = if self.is_step { Running::reserve_for_step } else { Running::reserve };
-        while !self.running.as_mut().is_some_and(|running| reserve(running, bytes, max)) {
-            if !self.is_step || self.link.is_cancelled() || self.link.time_waited() >= STEP_WAIT_MAX {
-                return Err(Failure::Limit(MEMORY_IN_USE.into()).into());
-            }
-            let start = Instant::now();
-            // tidy: sleep because both the memory and the cancellation are being watched
-            std::thread::sleep(CANCEL_CHECKED_EVERY);
-            lock(&self.link.waits).for_memory += start.elapsed();
+        if !self.link.grant.try_use(total) {
+            self.wait_for_memory(total)?;
         }
         Ok(true)
+    }
+
+    /// Waits until the node has granted `total`. A call gives up after half of its remaining time, so that guests which
+    /// wait for each other end soon, and its caller learns why.
+    fn wait_for_memory(&self, total: u64) -> Result<(), Failure> {
+        let (link, began, wait_max) = (&self.link, Instant::now(), self.time_left()? / 2);
+        // Memory grows in small steps, and the surplus saves most of the requests.
+        link.ask_for_memory(total + total / 16);
+        while !link.grant.try_use(total) {
+            let is_late = if self.is_step { link.time_waited() >= STEP_WAIT_MAX } else { began.elapsed() >= wait_max };
+            if is_late || link.is_cancelled() {
+                return Err(Failure::Limit(MEMORY_IN_USE.into()));
+            }
+            let start = Instant::now();
+            if !link.grant.wait(total, CANCEL_CHECKED_EVERY) {
+                return Err(Failure::Limit("the function needs more memory than this node has".into()));
+            }
+            if self.is_step {
+                lock(&link.waits).for_memory += start.elapsed();
+            }
+        }
+        Ok(())
     }
 }
 

@@ -1,5 +1,6 @@
 //! The worker's end of the connection to the node, for one request.
 
+use super::grant::Grant;
 use super::tape::{Clock, Tape};
 use super::unread::Unread;
 use crate::lock;
@@ -27,6 +28,7 @@ pub struct Link {
     time: Mutex<Option<(Rfc3339, Instant)>>,
     pub waits: Mutex<Waits>,
     pub unread: Unread,
+    pub grant: Grant,
 }
 
 /// The time that does not count towards the limit of a step.
@@ -37,9 +39,9 @@ pub struct Waits {
 }
 
 impl Link {
-    pub fn new(id: u64, output: Arc<Mutex<File>>) -> Link {
+    pub fn new(id: u64, output: Arc<Mutex<File>>, grant: Grant) -> Link {
         let (calls, waiting, cancelled, tape, has_idled, waits, unread) = Default::default();
-        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, unread }
+        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, unread, grant }
     }
 
     /// Raises the guest's wall clock to a time that the node has sent.
@@ -67,6 +69,11 @@ impl Link {
         if !self.has_idled.swap(true, Ordering::Relaxed) {
             self.send(&FromWorker::Idle { id: self.id });
         }
+    }
+
+    /// Asks the node to raise the guest's grant to `bytes`.
+    pub fn ask_for_memory(&self, bytes: u64) {
+        self.send(&FromWorker::Grow { id: self.id, bytes });
     }
 
     pub fn start_tape(&self, replay: Replay) {

@@ -5,6 +5,7 @@ mod command;
 pub mod compiler;
 mod component;
 mod component_tape;
+mod grant;
 mod link;
 mod page_map;
 mod scheduler;

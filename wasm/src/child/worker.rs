@@ -3,6 +3,7 @@
 use super::call::{self, Call};
 use super::command::Command;
 use super::component::HttpComponent;
+use super::grant::Grant;
 use super::link::Link;
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
@@ -90,8 +91,8 @@ impl Worker {
     fn handle(self: &Arc<Worker>, message: ToWorker) {
         let link = |id| lock(&self.requests).get(&id).cloned();
         match message {
-            ToWorker::Load { id, account, source } => {
-                self.start(id, account, LOAD_LIMITS, move |worker, call| async move {
+            ToWorker::Load { id, account, source, granted_bytes } => {
+                self.start(id, account, LOAD_LIMITS, granted_bytes, move |worker, call| async move {
                     let link = call.link.clone();
                     let program = Arc::new(worker.load(source, call)?);
                     // Do not store the program if the node has cancelled the load, because its `Unload` message may have
@@ -104,11 +105,22 @@ impl Worker {
                 })
             }
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
-            ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay, is_step, now } => {
+            ToWorker::Run {
+                id,
+                account,
+                program,
+                invocation,
+                delivery,
+                lockstep,
+                replay,
+                is_step,
+                granted_bytes,
+                now,
+            } => {
                 let received = Instant::now();
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
-                self.start(id, account, limits, move |_, mut call| async move {
+                self.start(id, account, limits, granted_bytes, move |_, mut call| async move {
                     let program = program.ok_or_else(|| Failure::Unavailable("the program is not loaded".into()))?;
                     call.is_step = is_step;
                     call.link.set_time(now, received);
@@ -127,6 +139,7 @@ impl Worker {
                 }
             }
             ToWorker::Waited { id, time } => link(id).iter().for_each(|link| lock(&link.waits).for_connections = time),
+            ToWorker::Granted { id, bytes } => link(id).iter().for_each(|link| link.grant.answer(bytes)),
             ToWorker::Cancel { id } => link(id).iter().for_each(|link| link.cancel()),
         }
     }
@@ -137,9 +150,10 @@ impl Worker {
         id: u64,
         account: String,
         limits: Limits,
+        granted_bytes: u64,
         work: impl FnOnce(Arc<Worker>, Call) -> F + Send + 'static,
     ) {
-        let (worker, link) = (self.clone(), Arc::new(Link::new(id, self.output.clone())));
+        let (worker, link) = (self.clone(), Arc::new(Link::new(id, self.output.clone(), Grant::new(granted_bytes))));
         lock(&self.requests).insert(id, link.clone());
         task::spawn(async move {
             let call = Call::new(link.clone(), limits, worker.scheduler.enter(account));
@@ -151,7 +165,7 @@ impl Worker {
             lock(&worker.requests).remove(&id);
             let mut logs = log.take();
             logs.extend(link.tape().and_then(|tape| tape.warning()).map(|warning| ("warn".into(), warning)));
-            link.send(&FromWorker::Done { id, report: Report { result, logs } });
+            link.send(&FromWorker::Done { id, report: Report { result, logs }, used_bytes: link.grant.used_bytes() });
         });
     }
 

@@ -1,19 +1,21 @@
 //! The node's side of the engine. It loads programs into the worker, admits calls and relays their host calls.
 
+mod admission;
 mod cache;
 mod process;
 
 use crate::protocol::{Source, ToWorker};
 use crate::{QUICKJS, lock};
+use admission::{Admission, Estimate};
 use cache::Cache;
-use futures::FutureExt;
 use futures::future::BoxFuture;
 use lru::LruCache;
 use process::Worker;
-use service_support_guest::engine::slots::{self, Slot, Slots};
+use service_support_guest::engine::memory::GuestMemory;
+use service_support_guest::engine::slots::Slots;
 use service_support_guest::engine::{Engine, Failure, Host, Invocation, Lane, Language, Program, Report};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
@@ -25,13 +27,10 @@ const LOADED_BYTES_MAX: usize = 256 << 20;
 const SCRIPT_BYTES_MAX: usize = 8 << 20;
 /// The longest time that the worker may take to load a program.
 const LOAD_TIME: Duration = Duration::from_secs(60);
-/// The longest time for which a step waits for a slot, before its job tries again.
-const STEP_SLOT_WAIT: Duration = Duration::from_secs(60);
 
 pub struct Supervisor {
     cache: Arc<Cache>,
-    /// They are created at the first call, which tells how much memory the node has.
-    slots: OnceLock<Slots>,
+    slots: Slots,
     session: Mutex<Option<Arc<Session>>>,
 }
 
@@ -45,6 +44,7 @@ struct Session {
 struct Loaded {
     id: u64,
     bytes: usize,
+    estimate: Estimate,
     worker: Weak<Worker>,
 }
 
@@ -58,24 +58,40 @@ impl Drop for Loaded {
 
 impl Engine for Supervisor {
     fn run<'a>(&'a self, program: &'a Program, invocation: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
-        Box::pin(async move { self.invoke(program, invocation, host).await.unwrap_or_else(Report::from) })
+        Box::pin(async move { self.invoke(None, program, invocation, host).await.unwrap_or_else(Report::from) })
+    }
+
+    fn run_within<'a>(
+        &'a self,
+        memory: GuestMemory,
+        program: &'a Program,
+        invocation: Invocation,
+        host: &'a dyn Host,
+    ) -> BoxFuture<'a, Report> {
+        Box::pin(async move { self.invoke(Some(memory), program, invocation, host).await.unwrap_or_else(Report::from) })
     }
 }
 
 impl Supervisor {
     pub fn new(cache: PathBuf) -> Supervisor {
-        Supervisor { cache: Arc::new(Cache::new(cache)), slots: OnceLock::new(), session: Mutex::default() }
+        Supervisor { cache: Arc::new(Cache::new(cache)), slots: Slots::default(), session: Mutex::default() }
     }
 
-    async fn invoke(&self, program: &Program, mut invocation: Invocation, host: &dyn Host) -> Result<Report, Failure> {
+    async fn invoke(
+        &self,
+        memory: Option<GuestMemory>,
+        program: &Program,
+        mut invocation: Invocation,
+        host: &dyn Host,
+    ) -> Result<Report, Failure> {
         let (until, session) = (Instant::now() + invocation.time, self.session()?);
-        self.slots.get_or_init(|| Slots::new(invocation.shared_memory_bytes));
+        let admission = Admission { slots: &self.slots, memory, account: &program.account, host, until };
         let cell = session.cell(program);
-        let loading = cell.get_or_try_init(|| self.load(&session, program, host, until));
+        let loading = cell.get_or_try_init(|| self.load(&session, program, &admission));
         let loaded = timeout_at(until, loading).await.map_err(|_| Failure::Compiling)??;
         check_time_left(until.saturating_duration_since(Instant::now()), invocation.time, invocation.limits.wall)?;
         let (delivery, lockstep) = (host.delivery(), host.lockstep().map(|lockstep| lockstep.start()));
-        let slot = self.slot(program, host, delivery.is_some_and(|delivery| delivery.has_more), until).await?;
+        let admitted = admission.wait(delivery.is_some_and(|delivery| delivery.has_more), &loaded.estimate).await?;
         invocation.time = invocation.limits.wall.min(until.saturating_duration_since(Instant::now()));
         let (id, time, account) = (session.worker.new_id(), invocation.time, program.account.clone());
         let message = ToWorker::Run {
@@ -87,23 +103,15 @@ impl Supervisor {
             lockstep,
             replay: host.replay(),
             is_step: host.lane() == Lane::Step,
+            granted_bytes: admitted.granted_bytes(),
             now: host.now(),
         };
-        Ok(session.worker.request(id, message, slot, time, host).await)
-    }
-
-    async fn slot(
-        &self,
-        program: &Program,
-        host: &dyn Host,
-        is_upload: bool,
-        until: Instant,
-    ) -> Result<Option<Slot>, Failure> {
-        // The host of a script under a virtual clock applies the limits itself.
-        let Some(slots) = self.slots.get().filter(|_| host.lockstep().is_none()) else { return Ok(None) };
-        let wait = if host.lane() == Lane::Step { STEP_SLOT_WAIT } else { slots::WAIT };
-        let late = timeout_at(until.min(Instant::now() + wait), std::future::pending::<()>()).map(drop);
-        slots.take(&program.account, host.lane(), is_upload, late).await.map(Some)
+        let ended = session.worker.request(id, message, admitted, time, host).await;
+        // A guest that failed may have stopped before it had its memory.
+        if let (Ok(_), Some(bytes)) = (&ended.report.result, ended.used_bytes) {
+            loaded.estimate.record(bytes);
+        }
+        Ok(ended.report)
     }
 
     /// Returns the running worker, or starts one.
@@ -117,16 +125,10 @@ impl Supervisor {
         Ok(current.insert(Arc::new(Session { worker, programs: Mutex::new(LruCache::unbounded()) })).clone())
     }
 
-    async fn load(
-        &self,
-        session: &Session,
-        program: &Program,
-        host: &dyn Host,
-        until: Instant,
-    ) -> Result<Loaded, Failure> {
-        match self.load_once(session, program, host, until).await {
+    async fn load(&self, session: &Session, program: &Program, admission: &Admission<'_>) -> Result<Loaded, Failure> {
+        match self.load_once(session, program, admission).await {
             // Try once more: the cached file was damaged or made by another release, and has now been deleted.
-            Err(Failure::Unavailable(_)) => self.load_once(session, program, host, until).await,
+            Err(Failure::Unavailable(_)) => self.load_once(session, program, admission).await,
             loaded => loaded,
         }
     }
@@ -135,9 +137,9 @@ impl Supervisor {
         &self,
         session: &Session,
         program: &Program,
-        host: &dyn Host,
-        until: Instant,
+        admission: &Admission<'_>,
     ) -> Result<Loaded, Failure> {
+        let host = admission.host;
         let code = async {
             host.code().await.map_err(|error| Failure::Unavailable(format!("cannot read the code: {}", error.detail)))
         };
@@ -155,10 +157,12 @@ impl Supervisor {
             let is_typescript = program.language == Language::TypeScript;
             (Source::Script { text, is_typescript, quickjs: quickjs.clone() }, quickjs, bytes)
         };
-        let (worker, slot) = (&session.worker, self.slot(program, host, false, until).await?);
-        let loaded = Loaded { id: worker.new_id(), bytes, worker: Arc::downgrade(worker) };
-        let message = ToWorker::Load { id: loaded.id, account: program.account.clone(), source };
-        let result = worker.request(loaded.id, message, slot, LOAD_TIME, host).await.result;
+        let (worker, estimate) = (&session.worker, Estimate::default());
+        let admitted = admission.wait(false, &estimate).await?;
+        let loaded = Loaded { id: worker.new_id(), bytes, estimate, worker: Arc::downgrade(worker) };
+        let (account, granted_bytes) = (program.account.clone(), admitted.granted_bytes());
+        let message = ToWorker::Load { id: loaded.id, account, source, granted_bytes };
+        let result = worker.request(loaded.id, message, admitted, LOAD_TIME, host).await.report.result;
         if let Err(Failure::Unavailable(why)) = &result {
             tracing::info!(file = %file.display(), why, "discarding compiled code that cannot be loaded");
             let _ = std::fs::remove_file(&file);

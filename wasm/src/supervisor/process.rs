@@ -5,6 +5,7 @@ use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Reques
 use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryFutureExt};
+use service_support_guest::engine::memory::Reservation;
 use service_support_guest::engine::slots::Slot;
 use service_support_guest::engine::{
     CONCURRENT_CALLS_MAX, Failure, Host, HostCall, Lane, Report, STEP_WAIT_MAX, StreamCall, StreamReply,
@@ -36,12 +37,38 @@ pub struct Worker {
     next_id: AtomicU64,
 }
 
-/// A request that the worker is running. It holds its slot until the worker finishes it, even if its caller has stopped
-/// waiting.
+/// A request that the worker is running. It holds its slot and its memory until the worker finishes it, even if its
+/// caller has stopped waiting.
 struct Pending {
     messages: mpsc::Sender<FromWorker>,
     due: Instant,
-    slot: Option<Slot>,
+    admitted: Admitted,
+}
+
+/// What a guest holds while it runs. Outside a node, or under a virtual clock, it may need neither.
+#[derive(Default)]
+pub struct Admitted {
+    pub slot: Option<Slot>,
+    pub memory: Option<Arc<Reservation>>,
+}
+
+impl Admitted {
+    pub fn granted_bytes(&self) -> u64 {
+        self.memory.as_ref().map_or(u64::MAX, |memory| memory.bytes())
+    }
+}
+
+/// How a request ended.
+pub struct Ended {
+    pub report: Report,
+    /// The memory that the guest used, if the worker has reported it.
+    pub used_bytes: Option<u64>,
+}
+
+impl From<Failure> for Ended {
+    fn from(failure: Failure) -> Ended {
+        Ended { report: failure.into(), used_bytes: None }
+    }
 }
 
 /// Cancels a request when its caller stops waiting for it.
@@ -85,36 +112,49 @@ impl Worker {
         &self,
         id: u64,
         message: ToWorker,
-        slot: Option<Slot>,
+        admitted: Admitted,
         time: Duration,
         host: &dyn Host,
-    ) -> Report {
+    ) -> Ended {
         let crashed = || Failure::Crashed("the process that runs functions ended during this call".into()).into();
-        let (messages, mut inbox) = mpsc::channel(REQUESTS_MAX + 1);
+        let (messages, mut inbox) = mpsc::channel(REQUESTS_MAX + 2);
+        let memory = admitted.memory.clone();
         let is_step = host.lane() == Lane::Step;
         let due = Instant::now() + if is_step { time + STEP_WAIT_MAX } else { time };
         match lock(&self.pending).as_mut() {
-            Some(pending) => pending.insert(id, Pending { messages, due, slot }),
+            Some(pending) => pending.insert(id, Pending { messages, due, admitted }),
             None => return crashed(),
         };
         self.send(message);
         let (mut cancel, mut requests) = (Cancel(Some((self, id))), Requests::default());
         let mut reporting = std::pin::pin!(self.report_waits(id, host));
+        let (mut growth, mut has_called) = (FuturesUnordered::new(), false);
         loop {
             tokio::select! {
                 biased;
                 () = &mut reporting, if is_step => {}
+                Some(bytes) = growth.next() => self.send(ToWorker::Granted { id, bytes }),
                 Some((call, reply)) = requests.next() => self.send(ToWorker::Reply { id, call, reply, now: host.now() }),
                 message = inbox.recv() => match message {
                     Some(FromWorker::Call { call, request, observed, .. }) => {
+                        has_called = true;
                         observed.into_iter().for_each(|piece| host.record(piece));
                         if let Err(failure) = requests.start(host, call, request) {
                             return failure.into();
                         }
                     }
-                    Some(FromWorker::Done { report, .. }) => {
+                    Some(FromWorker::Grow { bytes, .. }) => {
+                        // A guest has one such request at a time.
+                        growth.clear();
+                        growth.push(grow(memory.as_deref(), bytes));
+                    }
+                    Some(FromWorker::Done { mut report, used_bytes, .. }) => {
                         cancel.0.take();
-                        return report;
+                        // Nothing outside the guest can tell that it has run.
+                        if !has_called {
+                            report.result = report.result.map_err(Failure::busy_if_memory_in_use);
+                        }
+                        return Ended { report, used_bytes: Some(used_bytes) };
                     }
                     Some(FromWorker::Idle { .. }) => {}
                     None => return crashed(),
@@ -140,8 +180,8 @@ impl Worker {
         let mut pending = lock(&self.pending);
         let Some(pending) = pending.as_mut() else { return };
         let messages = match &message {
-            FromWorker::Call { id, request, .. } => pending.get(id).map(|Pending { messages, slot, .. }| {
-                match (slot, request) {
+            FromWorker::Call { id, request, .. } => pending.get(id).map(|Pending { messages, admitted, .. }| {
+                match (&admitted.slot, request) {
                     (Some(slot), Request::Stream(_, call)) => slot.observe(call),
                     (Some(slot), Request::Call(HostCall::Fetch(_))) => slot.begin_waiting(),
                     _ => {}
@@ -149,9 +189,14 @@ impl Worker {
                 messages.clone()
             }),
             FromWorker::Idle { id } => {
-                pending.get(id).and_then(|request| request.slot.as_ref()).into_iter().for_each(Slot::begin_waiting);
+                pending
+                    .get(id)
+                    .and_then(|request| request.admitted.slot.as_ref())
+                    .into_iter()
+                    .for_each(Slot::begin_waiting);
                 None
             }
+            FromWorker::Grow { id, .. } => pending.get(id).map(|request| request.messages.clone()),
             FromWorker::Done { id, .. } => pending.remove(id).map(|request| request.messages),
         };
         // A failed send is ignored. Either the caller is gone, or the channel is full, which happens only if the worker
@@ -160,6 +205,11 @@ impl Worker {
             let _ = messages.try_send(message);
         }
     }
+}
+
+/// Waits until a guest holds `bytes`. Returns `None` if it never can.
+async fn grow(memory: Option<&Reservation>, bytes: u64) -> Option<u64> {
+    memory?.grow_to(bytes).await.then_some(bytes)
 }
 
 /// The requests of one guest that are in flight.

@@ -14,7 +14,7 @@ use rand::Rng;
 use sdk::{Bytes, Error, Time};
 use serde_json::Value;
 use service_support_guest::engine::lockstep::{Lockstep, Pause, Request, Resume, Start};
-use service_support_guest::engine::slots::{self, Slot, Slots};
+use service_support_guest::engine::slots::{self, Slot};
 use service_support_guest::engine::{Delivery, Replay, StreamCall, StreamReply};
 use service_support_guest::engine::{
     Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report,
@@ -115,9 +115,8 @@ impl World {
         if program.account.is_empty() || !self.is_strict() {
             return Ok(None);
         }
-        let all = self.slots.get_or_init(|| Slots::new(invocation.shared_memory_bytes));
         let late = self.executor.sleep(slots::WAIT.min(invocation.time));
-        all.take(&program.account, host.lane(), false, late).await.map(Some)
+        self.slots.take(&program.account, host.lane(), false, late).await.map(Some)
     }
 
     /// Waits for a reply until the script's `timeout`, or until no time is `left`. That time can grow meanwhile.

@@ -87,7 +87,7 @@ pub struct Parts {
     pub installations: Mutex<Option<Arc<Installations>>>,
     pub findings: Mutex<Findings>,
     /// The node's limits on guests and on their connections, which only a strict test applies.
-    pub slots: OnceLock<Slots>,
+    pub slots: Slots,
     pub permits: Permits,
     /// The service that has an outage, and when that ends.
     pub outage: Mutex<(String, Time)>,
@@ -125,7 +125,7 @@ impl World {
             broken: OnceLock::new(),
             installations: Mutex::default(),
             findings: Mutex::default(),
-            slots: OnceLock::new(),
+            slots: Slots::default(),
             permits: Permits::for_scripts(),
             outage: Mutex::default(),
             script_timer: Mutex::default(),

@@ -2,7 +2,8 @@
 //!
 //! Caches and queues shrink with a small memory budget, and stop growing at sizes that are enough for a large node.
 //! The state engine uses more than its defaults only with a budget of several GiB.
-//! About a third of the budget is left for what has no limit of its own: code, replies, copies and the allocator.
+//! Half of the budget is the pool for pictures, functions, SQL and downloads. The parts are rarely all full at once,
+//! which leaves room for what has no limit of its own: code, replies, copies and the allocator.
 
 use super::open_files::{self, CONNECTIONS_MAX, Shares};
 use super::{Options, memory};
@@ -100,10 +101,9 @@ impl Budget {
         }
     }
 
-    /// Sets the services' shares of the budget: work memory, the provider cache and outbound calls.
+    /// Sets the services' shares of the budget: the memory pool, the provider cache and outbound calls.
     pub fn provide(&self, resources: &Resources) {
-        let inputs = self.share(16, 32 * MIB, usize::MAX) as u64;
-        resources.insert(Arc::new(WorkMemory::new(self.memory_bytes / 8 * 3, inputs)));
+        resources.insert(Arc::new(WorkMemory::pooled(self.memory_bytes / 2)));
         resources.get_or_default::<Providers>().set_cache_bytes(self.share(32, MIB, 64 << 20));
         if let Some(client) = resources.get::<node_egress::Client>() {
             client.limit_calls(self.files.outbound);

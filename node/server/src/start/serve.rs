@@ -20,6 +20,7 @@ use cluster::meta::differences;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
+use service_support_memory::{Pool, WorkMemory};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -74,10 +75,18 @@ pub fn start_domains(node: &Assembled, config: &Config, listeners: &Listeners, s
     listeners.domains.start(parts, services)
 }
 
+fn memory_pool(node: &Assembled) -> Pool {
+    node.resources.get::<WorkMemory>().expect("the budget has been provided").pool().clone()
+}
+
 /// Returns gauges for the parts of the node that the telemetry module has no access to.
 pub fn gauges(node: &Assembled, budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
     let mut gauges =
         vec![NodeGauge::new("memory_budget_bytes", "The memory that this node may use", move || budget.memory_bytes)];
+    let (pool, help) = (memory_pool(node), "The memory that pictures, functions, SQL and downloads have reserved");
+    gauges.push(NodeGauge::new("memory_pool_used_bytes", help, move || pool.used_bytes()));
+    let (pool, help) = (memory_pool(node), "Requests that are waiting for that memory");
+    gauges.push(NodeGauge::new("memory_pool_waiting", help, move || pool.waiting() as u64));
     let help = "When the certificate of --tls-cert expires, in seconds since 1970, or 0 without one";
     let expiry = listeners.tls.as_ref().map(http::tls::Tls::expiry);
     gauges.push(NodeGauge::new("tls_expiry_timestamp_seconds", help, move || expiry.as_ref().map_or(0, |read| read())));
@@ -156,7 +165,8 @@ pub async fn until_stopped(
         http::public_routes::Routes::new(services, node.router.site().clone(), node.resources.get_or_default());
     let public_url = sdk::fetch::Url::parse(node.router.site().url()).ok();
     let redirect_port = public_url.filter(|url| url.https && listeners.https.is_some()).map(|url| url.port);
-    let routes = routes.with_https(http::Https { domains: listeners.domains, redirect_port });
+    let routes =
+        routes.with_memory(memory_pool(node)).with_https(http::Https { domains: listeners.domains, redirect_port });
     let (http_result, rpc_result, (), ()) = tokio::join!(
         http::serve_within(
             listeners.http,

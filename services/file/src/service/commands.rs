@@ -10,6 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use sdk::blob::{self, Blob, Upload};
 use sdk::hex;
 use sdk::prelude::*;
+use service_support_memory::{Kind, Reservation, WorkMemory};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -196,14 +197,31 @@ pub fn piece(view: &View, req: PieceRequest) -> Result<PieceResponse> {
     Ok(PieceResponse { piece: DownloadResponse { size: stored.blob.bytes as i64, version: stored.version, content } })
 }
 
+/// Waits for the memory of the pieces that a slow reader leaves in the stream.
+async fn reserve_download(cx: &Cx, length: u64) -> Result<Reservation> {
+    /// A stream buffers 16 items, and its two ends hold a few more.
+    const PIECES_HELD_MAX: u64 = 19;
+    /// A stream's code does not know its caller's deadline. This is shorter than the default one.
+    const WAIT: std::time::Duration = std::time::Duration::from_secs(8);
+    WorkMemory::of(cx).wait_for(cx, WAIT, Kind::Download, length.min(PIECES_HELD_MAX * blob::PIECE_BYTES as u64)).await
+}
+
 /// Streams pieces of one version. If the file changes meanwhile, the stream ends with an error.
 pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadResponse>) -> Result<()> {
     let DownloadRequest { project, path, from, length, mut if_version } = req;
     let (mut at, mut left) = (from, if length == 0 { i64::MAX } else { length });
+    let mut memory = None;
     loop {
         let request = PieceRequest { project: project.clone(), path: path.clone(), at, if_version };
         let PieceResponse { mut piece } =
             cx.call(request).await.map_err(|error| Error { id: String::new(), ..error })?;
+        let rest = left.min(piece.size.saturating_sub(at));
+        // A single piece is like any other reply. A longer download waits without its piece, and reads it again.
+        if memory.is_none() && rest > blob::PIECE_BYTES as i64 {
+            drop(piece);
+            memory = Some(reserve_download(&cx, rest.unsigned_abs()).await?);
+            continue;
+        }
         piece.content.0.truncate(usize::try_from(left).unwrap_or(usize::MAX));
         let read = piece.content.0.len() as i64;
         (at, left, if_version) = (at + read, left - read, piece.version);

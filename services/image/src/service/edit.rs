@@ -94,7 +94,7 @@ impl Edit {
     }
 
     /// Reserves the memory that the edit needs, and then applies the edit to `file`.
-    pub fn apply(self, file: &[u8], format: Option<Format>, memory: &WorkMemory) -> Result<Encoded> {
+    pub fn apply(&self, file: &[u8], format: Option<Format>, memory: &WorkMemory) -> Result<Encoded> {
         let footprint = Footprint::of(file)?;
         let needs =
             |source| self.plan(source).map(|(target, factor)| footprint.to_edit(factor, target.unwrap_or(source)));
@@ -112,10 +112,10 @@ impl Edit {
         self.edit(Decoded::new(file)?, format)
     }
 
-    fn edit(self, decoded: Decoded, format: Option<Format>) -> Result<Encoded> {
+    fn edit(&self, decoded: Decoded, format: Option<Format>) -> Result<Encoded> {
         let (source, (target, factor)) = (decoded.format, self.plan(decoded.size())?);
         let (picture, profile) = decoded.into_picture(factor);
-        let mut picture = self.turns.into_iter().fold(picture, Picture::turn);
+        let mut picture = self.turns.iter().copied().fold(picture, Picture::turn);
         if let Some((target, (.., fit))) = target.zip(self.size) {
             if fit == Fit::Cover {
                 let (width, height) = largest(target, (picture.width, picture.height));

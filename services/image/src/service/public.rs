@@ -5,7 +5,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
-use service_support_picture::{Format, WorkMemory};
+use service_support_picture::{Format, Kind, WorkMemory};
 use std::time::Duration;
 
 pub static IMAGES: Route = Route::owned("images");
@@ -102,8 +102,9 @@ fn is_variant(req: &ServeRequest) -> bool {
     req.w > 0 || req.h > 0 || !req.format.is_empty()
 }
 
+/// For a variant, this returns no content, because that must wait for memory.
 async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
-    piece(cx, &req.name, if is_variant(req) { 0 } else { req.at }).await
+    piece(cx, &req.name, if is_variant(req) { i64::MAX } else { req.at }).await
 }
 
 async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -> Result<Served> {
@@ -119,11 +120,11 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
 async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
     let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
-    // If the CPU pool is full, fail before reading megabytes for an anonymous visitor.
     let memory = WorkMemory::of(cx);
-    let _input = memory.hold_input(first.size)?;
-    cx.compute(|| ()).await?;
-    let mut file = first.content.0;
+    let input = memory.wait(cx, Kind::Input, first.size).await?;
+    // If the CPU pool is full, fail before reading megabytes for an anonymous visitor.
+    memory.compute(cx, |_| ()).await?;
+    let mut file = Vec::with_capacity(first.size as usize);
     while (file.len() as u64) < first.size {
         let next = piece(cx, &req.name, file.len() as i64).await?.served;
         if next.etag != first.etag {
@@ -131,7 +132,11 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
         }
         file.extend(next.content.0);
     }
-    let encoded = cx.compute(move || edit.apply(&file, format, &memory)).await??;
+    let apply = move |memory: &WorkMemory| {
+        let _input = &input;
+        edit.apply(&file, format, memory)
+    };
+    let encoded = memory.compute(cx, apply).await??;
     check_inline(&encoded)?;
     Ok(Served::content(&encoded.details.content_type, encoded.file).cached(first.max_age))
 }

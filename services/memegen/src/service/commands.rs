@@ -38,8 +38,8 @@ pub fn list_templates(url_of: impl Fn(&str) -> String) -> TemplatesResponse {
 }
 
 pub async fn generate(cx: Cx, request: GenerateRequest) -> Result<GenerateResponse> {
-    let (options, memory) = (Options::of(&request)?, WorkMemory::of(&cx));
-    let file = cx.compute(move || render(&request, &options, &memory)).await??;
+    let options = Options::of(&request)?;
+    let file = WorkMemory::of(&cx).compute(&cx, move |memory| render(&request, &options, memory)).await??;
     let id = sdk::hex(&Sha256::digest(&file)[..16]);
     // An error is reported under the endpoint that was called, and not under the internal one.
     let stored = cx.call(StoreRequest { id: id.clone(), file: Bytes(file) }).await;

@@ -25,8 +25,8 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
     let (text, options, format) = (content::of(&req)?, RenderOptions::of(&req)?, req.format);
     let link = if req.dynamic { shorten(&cx, &text).await? } else { String::new() };
     let text = if req.dynamic { link.clone() } else { text };
-    let (encoded, memory) = (text.clone(), WorkMemory::of(&cx));
-    let drawn = cx.compute(move || options.draw(&encoded, &memory)).await?;
+    let encoded = text.clone();
+    let drawn = WorkMemory::of(&cx).compute(&cx, move |memory| options.draw(&encoded, memory)).await?;
     if drawn.is_err() && req.dynamic {
         cx.call(url::DeleteRequest { short_url: link.clone(), ..Default::default() }).await.map_err(as_own)?;
     }

@@ -3,6 +3,7 @@
 pub use crate::host::ReadCode;
 
 use crate::effects::{Effects, Ending, Stop, outdated_reads, unrecorded_success};
+use crate::engine::memory::GuestMemory;
 use crate::engine::{Failure, Host, Invocation, Language, Program, Report};
 use crate::gateway::{Context, Invoker};
 use crate::host::GuestHost;
@@ -309,16 +310,19 @@ impl<'code> Guest<'code> {
         let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
         let edition = (self.settings.edition != 0 && !matches!(language, Language::Wasm))
             .then(|| (EDITION_VARIABLE.to_string(), self.settings.edition.to_string()));
+        let memory = WorkMemory::of(cx);
         let invocation = Invocation {
             request,
             entrypoint: self.settings.entrypoint.clone(),
             env: env.into_iter().chain(edition).collect(),
             limits,
-            shared_memory_bytes: WorkMemory::of(cx).work_bytes(),
+            shared_memory_bytes: memory.work_bytes(),
             time: cx.node_context().now().until(until),
         };
         let program = Program { account: cx.account().to_string(), language, digest: self.digest.into() };
-        let mut report = engine.run(&program, invocation, confined.unwrap_or(host)).await;
+        // Other guests may be waiting for a confined one, such as an actor's turn, whose context does not say so.
+        let memory = GuestMemory { pool: memory.pool().clone(), depth: context.depth + u32::from(confined.is_some()) };
+        let mut report = engine.run_within(memory, &program, invocation, confined.unwrap_or(host)).await;
         if let Err(Failure::Time(why)) = &mut report.result {
             host.fetches.connections.explain(why, cx.node_context().now());
         }

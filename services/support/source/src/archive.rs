@@ -4,7 +4,7 @@ use flate2::read::MultiGzDecoder;
 use sdk::{Cx, Error, Result};
 use serde::de::DeserializeOwned;
 use service_support_guest::site::{BAD_ARCHIVE, BYTES_MAX, FILES_MAX, PATH_BYTES_MAX};
-use service_support_memory::WorkMemory;
+use service_support_memory::{Kind, WorkMemory};
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use tar::EntryType;
@@ -22,9 +22,10 @@ pub async fn unpack_with<T: Send + 'static>(
     then: impl FnOnce(Files) -> Result<T> + Send + 'static,
 ) -> Result<T> {
     let memory = WorkMemory::of(cx);
-    let input = memory.hold_input(archive.len() as u64)?;
+    let input = memory.hold_fetched(cx, archive.len() as u64).await?;
+    let unpacked = memory.wait(cx, Kind::Computation, STREAM_BYTES_MAX.min(memory.work_bytes())).await?;
     cx.compute(move || {
-        let _reserved = (input, memory.reserve(STREAM_BYTES_MAX.min(memory.work_bytes())));
+        let _reserved = (input, unpacked);
         let files = unpack(&archive)?;
         drop(archive);
         then(files)

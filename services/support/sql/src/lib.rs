@@ -43,6 +43,14 @@ pub trait Engine: Send + Sync {
 pub trait Session: Send {
     /// Says which values are not compared as their [`FieldType`] suggests. This call is optional.
     fn set_comparisons(&mut self, _comparisons: Comparisons) {}
+    /// Returns the most memory that the query may use, if the engine enforces a limit.
+    #[doc(hidden)]
+    fn memory_limit(&self) -> Option<u64> {
+        None
+    }
+    /// Gives the query less memory. This call is optional.
+    #[doc(hidden)]
+    fn lower_memory_limit(&mut self, _bytes: u64) {}
     /// Checks the query, and returns the names of the tables that it reads.
     fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>>;
     /// Adds to the copy of one of those tables.

@@ -2,11 +2,14 @@
 
 mod columns;
 mod copy;
+mod memory;
 mod released_columns;
 
 use crate::api::{inner::*, *};
+use memory::{Extent, QueryMemory};
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
+use service_support_memory::no_memory;
 use service_support_sql::{self as engine, Answer, Batch, Query, Session, SqlEngine};
 use std::time::Duration;
 
@@ -37,23 +40,38 @@ pub fn register(service: Service) -> Service {
     service.example("Run a query with a parameter", request, response)
 }
 
-async fn sql(cx: Cx, SqlRequest { database, sql, params }: SqlRequest) -> Result<SqlResponse> {
+async fn sql(cx: Cx, request: SqlRequest) -> Result<SqlResponse> {
     let engine = cx.node_context().resource::<SqlEngine>().ok_or_else(|| {
         NO_SQL_ENGINE.because("this node has no SQL engine: start it with `commons` or with node::cli::main_with")
     })?;
-    let (tables, comparisons) = columns::tables(&cx, &database).await?;
-    let time = cx.time_left().map_or(TIME_DEFAULT, |left| left - TIME_TO_REPLY.min(left / 4));
-    let mut session = engine.0.start(cx.account(), time).await?;
-    session.set_comparisons(comparisons);
-    let used = session.prepare(Query { sql, params, tables }).await?;
+    let time_left = || cx.time_left().map_or(TIME_DEFAULT, |left| left - TIME_TO_REPLY.min(left / 4));
+    let mut extent = Extent::Part;
+    loop {
+        let (tables, comparisons) = columns::tables(&cx, &request.database).await?;
+        // A query takes its turn first, so that those in the engine's queue hold no memory.
+        let mut session = engine.0.start(cx.account(), time_left()).await?;
+        let memory = QueryMemory::reserve(&cx, &mut *session, extent, time_left() / 2).await?;
+        session.set_comparisons(comparisons);
+        let query = Query { sql: request.sql.clone(), params: request.params.clone(), tables };
+        extent = match memory.run(&cx, run(&cx, session, &request.database, query)).await {
+            Some(Err(error)) if error.is(&engine::SQL_MEMORY_LIMIT) && !memory.is_whole => Extent::Whole,
+            Some(result) => return result,
+            None if extent == Extent::Part => Extent::Least,
+            None => return Err(no_memory()),
+        };
+    }
+}
+
+async fn run(cx: &Cx, mut session: Box<dyn Session>, database: &str, query: Query) -> Result<SqlResponse> {
+    let used = session.prepare(query).await?;
     let positions: Vec<_> = used.into_iter().map(|table| CopyPosition::default().table(table)).collect();
     if database.is_empty() {
         for position in positions {
-            load_standalone(&cx, &mut *session, position).await?;
+            load_standalone(cx, &mut *session, position).await?;
         }
     } else {
-        let request = CopyRecordsRequest::default().part(database_key(&database)).positions(positions);
-        load(&cx, &mut *session, request).await?;
+        let request = CopyRecordsRequest::default().part(database_key(database)).positions(positions);
+        load(cx, &mut *session, request).await?;
     }
     let Answer { columns, rows } = session.finish().await?;
     Ok(SqlResponse { columns, rows })

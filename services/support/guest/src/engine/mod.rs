@@ -2,12 +2,15 @@
 
 pub mod lockstep;
 #[doc(hidden)]
+pub mod memory;
+#[doc(hidden)]
 pub mod slots;
 
 use crate::http::{HttpRequest, HttpResponse};
 use crate::released_text;
 use futures::future::BoxFuture;
 use lockstep::Lockstep;
+use memory::GuestMemory;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,6 +60,17 @@ pub trait Engine: Send + Sync {
     /// Runs one invocation. It compiles the program first unless this node has it cached. Dropping the future stops the
     /// guest, but not the compiler.
     fn run<'a>(&'a self, program: &'a Program, invocation: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report>;
+    /// Works like [`Engine::run`], and takes the guest's memory from a pool.
+    #[doc(hidden)]
+    fn run_within<'a>(
+        &'a self,
+        _memory: GuestMemory,
+        program: &'a Program,
+        invocation: Invocation,
+        host: &'a dyn Host,
+    ) -> BoxFuture<'a, Report> {
+        self.run(program, invocation, host)
+    }
 }
 
 /// What a running guest can reach outside its sandbox.
@@ -193,7 +207,7 @@ pub struct Invocation {
     pub entrypoint: String,
     pub env: BTreeMap<String, String>,
     pub limits: Limits,
-    /// The memory limit for all guests on the node together. The guests of one account may use half of it.
+    /// About how much memory the node has for all guests together. One guest may use half of it.
     pub shared_memory_bytes: u64,
     /// How long the caller waits, including any time for compiling and queueing.
     pub time: Duration,

@@ -1,8 +1,8 @@
 //! Limits how many guests run at once, for each account and for the node.
 //!
 //! Each [`Lane`] has slots of its own. A guest starts in a *running* slot, of which there are few, because it uses the
-//! processor. Once it waits for something slow, it moves to a *waiting* slot, of which there are as many as the memory
-//! allows.
+//! processor. Once it waits for something slow, it moves to a *waiting* slot, of which there are many. Slots
+//! do not limit memory: the node's [pool](super::memory) does.
 
 use super::{Failure, Lane, StreamCall};
 use futures::future::{Either, select};
@@ -84,7 +84,7 @@ impl Pool {
 
     /// Returns a pool with a place for each step that a node may have in progress.
     pub fn for_steps(shared_memory_bytes: u64) -> Pool {
-        let steps = fitting(shared_memory_bytes / 4).clamp(RUNNING_MAX / 2, ACCOUNT_MAX);
+        let steps = (shared_memory_bytes / 4 / GUEST_BYTES).clamp(RUNNING_MAX as u64 / 2, ACCOUNT_MAX as u64) as usize;
         Pool::new(steps, 4 * steps)
     }
 
@@ -100,18 +100,16 @@ impl Pool {
     }
 }
 
-impl Slots {
-    pub fn new(shared_memory_bytes: u64) -> Slots {
-        let waiting = |account_bytes: u64| {
-            let guests = fitting(account_bytes).saturating_sub(RUNNING_MAX);
-            Pool::new(guests.min(ACCOUNT_MAX - RUNNING_MAX), (2 * guests).min(3 * ACCOUNT_MAX))
-        };
-        let waiting =
-            [waiting(shared_memory_bytes / 2), waiting(shared_memory_bytes / 8), Pool::for_steps(shared_memory_bytes)];
+impl Default for Slots {
+    fn default() -> Slots {
+        let calls = || Pool::new(ACCOUNT_MAX - RUNNING_MAX, 3 * ACCOUNT_MAX);
+        let waiting = [calls(), calls(), Pool::for_steps(u64::MAX)];
         let lanes = waiting.map(|waiting| (Pool::new(RUNNING_MAX, NODE_RUNNING_MAX), Arc::new(waiting)));
         Slots { lanes, uploads: PerAccount::new(UPLOADS_MAX) }
     }
+}
 
+impl Slots {
     /// Waits for a running slot until `late` completes. `is_upload` says that the guest's request is still arriving.
     pub async fn take(
         &self,
@@ -157,11 +155,6 @@ impl Slot {
     }
 }
 
-/// Returns how many small scripts fit into `bytes`.
-fn fitting(bytes: u64) -> usize {
-    (bytes / GUEST_BYTES).min(u16::MAX.into()) as usize
-}
-
 async fn acquire(semaphore: Arc<Semaphore>) -> OwnedSemaphorePermit {
     semaphore.acquire_owned().await.expect("the semaphore is never closed")
 }
@@ -181,7 +174,7 @@ mod tests {
 
     #[test]
     fn uploads_leave_slots_for_other_calls() {
-        let slots = Slots::new(0);
+        let slots = Slots::default();
         let held = fill(&slots, Lane::Caller, true);
         assert_eq!(held.len(), UPLOADS_MAX);
         assert!(take(&slots, "a", Lane::Caller, false).is_some());
@@ -189,8 +182,8 @@ mod tests {
 
     #[test]
     fn one_account_cannot_take_the_slots_of_another() {
-        let slots = Slots::new(0);
-        let mut held = fill(&slots, Lane::Caller, false);
+        let slots = Slots::default();
+        let mut held: Vec<_> = std::iter::from_fn(|| take(&slots, "a", Lane::Caller, false)).collect();
         assert_eq!(held.len(), RUNNING_MAX);
         assert!(take(&slots, "b", Lane::Caller, false).is_some());
         held.pop();
@@ -199,7 +192,7 @@ mod tests {
 
     #[test]
     fn background_work_leaves_callers_all_their_slots() {
-        let slots = Slots::new(u64::MAX);
+        let slots = Slots::default();
         let _held = [Lane::Background, Lane::Step].map(|lane| fill(&slots, lane, false));
         assert_eq!(fill(&slots, Lane::Caller, false).len(), ACCOUNT_MAX);
     }

@@ -63,7 +63,7 @@ impl Footprint {
     }
 
     /// Reserves `bytes` of the node's memory, waiting until they are free. It fails if `bytes` exceeds the whole
-    /// budget. Call it in `cx.compute`.
+    /// budget. Call it in `cx.compute`, or in `WorkMemory::compute`, which does the waiting without a thread.
     pub fn reserve(&self, memory: &WorkMemory, bytes: u64) -> Result<Reservation> {
         memory.reserve(bytes).ok_or_else(|| {
             let ((width, height), needed, limit) = (self.size, bytes.div_ceil(1 << 20), memory.work_bytes() >> 20);

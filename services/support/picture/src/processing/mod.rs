@@ -21,4 +21,6 @@ pub use image::metadata::Orientation;
 pub use metadata::strip_metadata;
 pub use pixels::*;
 pub use profile::Profile;
+#[doc(hidden)]
+pub use service_support_memory::Kind;
 pub use service_support_memory::WorkMemory;

@@ -1,32 +1,23 @@
 //! Answers `GET` on a public route with a redirect, the content, a range of it, or 304 Not Modified.
 
-use super::{RouteCall, sandboxing, value};
-use crate::ingress::http::connection_guard::STALL_TIMEOUT;
-use crate::ingress::http::files::empty;
-use crate::ingress::http::files::get::{NO_SUCH_RANGE, next};
+use super::{RouteCall, content, sandboxing, value};
+use crate::ingress::http::files::get::NO_SUCH_RANGE;
 use crate::ingress::http::files::range::{self, RequestedRange};
+use crate::ingress::http::files::{PART_TIMEOUT, empty};
 use crate::ingress::http::reply;
-use crate::limiter;
-use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
 use axum::response::Response;
-use bytes::Bytes;
-use sdk::blob::PIECE_BYTES;
 use sdk::public::Served;
-use std::io;
-use std::ops::Range;
-use std::sync::Arc;
-use tokio::sync::{Semaphore, mpsc};
+use service_support_memory::Pool;
 use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
 const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
-/// The most bytes passed to hyper at a time. hyper holds them for as long as a stalled reader stays connected.
-const CHUNK_BYTES_MAX: usize = 32 << 10;
 
-pub async fn get(mut route_call: RouteCall, parts: &Parts, piece_permits: &Arc<Semaphore>) -> Result<Response, Error> {
+pub async fn get(mut route_call: RouteCall, parts: &Parts, pool: &Pool) -> Result<Response, Error> {
     // Do not retry, because the request may have side effects, such as counting a visit or using up a limited link.
-    let served = route_call.call_once(RequestId::None).await?;
+    // The call gets more than the usual time, because a browser does not retry a picture that had to wait.
+    let served = route_call.call_within(PART_TIMEOUT, RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
@@ -54,7 +45,7 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, piece_permits: &Arc<S
     response.headers_mut().insert(header::CONTENT_LENGTH, (span.end - span.start).into());
     if !route_call.visit.is_head {
         route_call.visit.etag.clone_from(&served.etag);
-        *response.body_mut() = body(route_call, served, span, piece_permits)?;
+        *response.body_mut() = content::body(route_call, served, span, pool).await?;
     }
     Ok(response)
 }
@@ -97,51 +88,4 @@ fn response_head(route_call: &RouteCall, served: &Served, etag: &str) -> Result<
         (header::ACCEPT_RANGES, HeaderValue::from_static("bytes")),
     ]);
     Ok(response)
-}
-
-fn body(route_call: RouteCall, first: Served, span: Range<u64>, piece_permits: &Arc<Semaphore>) -> Result<Body, Error> {
-    let length = span.end - span.start;
-    if leading_bytes(&first, &span).len() as u64 == length {
-        return Ok(leading_bytes(&first, &span).to_vec().into());
-    }
-    let permit =
-        piece_permits.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
-    let permit = permit.map_err(|_| limiter::full("too many downloads are in progress on this node".into()))?;
-    let (out, pieces) = mpsc::channel(1);
-    tokio::spawn(async move {
-        // The length was declared, so a client notices a body that ends early.
-        if let Err(why) = forward_pieces(route_call, first, span, &out).await {
-            tracing::debug!(%why, "a public download was interrupted");
-        }
-        drop(permit);
-    });
-    Ok(Body::from_stream(futures::stream::unfold((pieces, length), next)))
-}
-
-async fn forward_pieces(
-    mut route_call: RouteCall,
-    mut piece: Served,
-    mut span: Range<u64>,
-    out: &mpsc::Sender<io::Result<Bytes>>,
-) -> io::Result<()> {
-    while !span.is_empty() {
-        if leading_bytes(&piece, &span).is_empty() {
-            route_call.visit.at = span.start as i64;
-            piece = route_call.call_with_retries(RequestId::None).await.map_err(io::Error::other)?;
-        }
-        let bytes = Bytes::copy_from_slice(leading_bytes(&piece, &span));
-        if piece.etag != route_call.visit.etag || bytes.is_empty() {
-            return Err(io::Error::other("the content changed meanwhile"));
-        }
-        span.start += bytes.len() as u64;
-        out.send_timeout(Ok(bytes), STALL_TIMEOUT).await.map_err(io::Error::other)?;
-    }
-    Ok(())
-}
-
-/// Returns the first bytes of `span`, if the piece contains them.
-fn leading_bytes<'a>(piece: &'a Served, span: &Range<u64>) -> &'a [u8] {
-    let rest =
-        span.start.checked_sub(piece.at).and_then(|from| piece.content.0.get(from as usize..)).unwrap_or_default();
-    &rest[..rest.len().min(CHUNK_BYTES_MAX).min((span.end - span.start) as usize)]
 }

@@ -3,6 +3,7 @@
 //! A route is served below `/NAME/` on any host. It is also served at the root of the subdomain `NAME` of the public
 //! URL's host, where nothing else is served. Likewise, an app's host or custom domain serves only that app.
 
+mod content;
 mod form;
 mod get;
 mod guests;
@@ -25,17 +26,16 @@ use sdk::public::{NO_SUCH_LINK, PublicRequest, Routed, Served, Site};
 use sdk::settings::Settings;
 use service_support_guest::http::Owned;
 use service_support_guest::site;
+use service_support_memory::Pool;
 use std::sync::Arc;
-use std::time::Instant;
-use tokio::sync::Semaphore;
+use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Source};
 
-/// The most pieces of content that are buffered for readers. This limit is separate from the admission limiter, so slow
-/// visitors take no capacity from calls.
-const PIECES_HELD_MAX: usize = 1024;
+/// The size of the pool of routes that are served without a node's.
+const OWN_MEMORY_BYTES: u64 = 1 << 30;
 
 /// All public routes of a node.
 pub struct Routes {
@@ -43,7 +43,8 @@ pub struct Routes {
     site: Site,
     /// The public URL's host, if that is a name.
     domain: Option<String>,
-    piece_permits: Arc<Semaphore>,
+    /// The memory for content that waits for its reader.
+    memory: Pool,
     guests: Vec<Arc<guests::GuestRoute>>,
     settings: Arc<Settings>,
     https: Option<Https>,
@@ -91,11 +92,15 @@ impl Routes {
             by_name,
             site,
             domain,
-            piece_permits: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
+            memory: Pool::new(OWN_MEMORY_BYTES),
             guests: guests::routes(services),
             settings,
             https: None,
         }
+    }
+
+    pub(crate) fn with_memory(self, memory: Pool) -> Routes {
+        Routes { memory, ..self }
     }
 
     /// Adds the custom domains of apps, and the challenges and redirects that go with certificates.
@@ -201,8 +206,8 @@ async fn answer(
         let mut route_call = RouteCall { ingress, found, account, visit };
         route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {
-            (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.piece_permits).await,
-            _ if is_form => get::get(route_call, &parts, &routes.piece_permits).await,
+            (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.memory).await,
+            _ if is_form => get::get(route_call, &parts, &routes.memory).await,
             (&Method::PUT, true) => put::put(route_call, &parts, &mut body).await,
             (&Method::HEAD, true) => put::upload_progress(route_call).await,
             (method, _) => Err(METHOD.refuse(format!("{method} is not allowed for this link: use {allowed}"))),
@@ -222,10 +227,14 @@ async fn answer(
 impl RouteCall {
     /// Calls the route's endpoint once, as the account that created the link.
     async fn call_once(&self, request_id: RequestId) -> Result<Served, Error> {
+        self.call_within(DEADLINE_DEFAULT, request_id).await
+    }
+
+    async fn call_within(&self, time: Duration, request_id: RequestId) -> Result<Served, Error> {
         let caller = self.ingress.access.visitor(&self.account).await.map_err(redact_for_visitors)?;
         let body = (self.found.routed.request)(&self.visit)?.into();
         // Anonymous visitors cannot ask for tracing.
-        let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
+        let (deadline, trace) = (Instant::now() + time, Trace::default());
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         match admitted::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
             IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
