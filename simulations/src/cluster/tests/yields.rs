@@ -11,6 +11,7 @@ use storage::state::Engine;
 use wire::ids::{GroupId, Term};
 
 const GROUP: GroupId = GroupId(1);
+const SMALL_DISK_SEEDS: u64 = if cfg!(feature = "long-tests") { 3 } else { 1 };
 
 fn leads(world: &World, machine: usize) -> bool {
     let life = world.machines[machine].life.as_ref();
@@ -139,7 +140,7 @@ fn with_small_disk(seed: u64) -> (World, usize) {
 
 #[test]
 fn a_replica_whose_snapshot_does_not_fit_beside_it_is_deleted_first() {
-    for seed in 0..3 {
+    for seed in 0..SMALL_DISK_SEEDS {
         let (mut world, small) = with_small_disk(seed);
         let old = store(&world, small).map(|store| store.replica());
         until(&mut world, |world| store(world, small).is_some_and(|store| Some(store.replica()) != old));
@@ -152,7 +153,7 @@ fn a_replica_whose_snapshot_does_not_fit_beside_it_is_deleted_first() {
 
 #[test]
 fn an_outdated_replica_is_kept_while_another_voter_is_away() {
-    for seed in 0..3 {
+    for seed in 0..SMALL_DISK_SEEDS {
         let (mut world, small) = with_small_disk(seed);
         let old = store(&world, small).map(|store| store.replica());
         let (leader, _) = world.leader(GROUP).expect("the group has a leader");
