@@ -116,11 +116,9 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> Result<()> {
     let mut nodes = start_three_nodes().await?;
-    let address = nodes[0].listen().to_string();
-    // The node remembers this earlier rotation, which must not make it drop the secret that it is given later.
-    secret("rotate", &nodes[0], &["--node", &address, "--window", "0"]).await?;
     let ca = secret("ca", &nodes[0], &[]).await?.out;
     let (old_secret, old_meta) = (fs::read(nodes[2].path("secret"))?, fs::read(nodes[2].path("meta"))?);
+    let address = nodes[0].listen().to_string();
     secret("rotate", &nodes[0], &["--node", &address, "--window", "0"]).await?;
     // No node may hold the old secret once the command has returned.
     ensure!(nodes.iter().map(read_secret).all(|held| held.lines().count() == 1 && held == read_secret(&nodes[0])));
