@@ -4,6 +4,7 @@ mod formats;
 mod imports;
 mod installations;
 mod migrations;
+mod room;
 mod teams;
 mod whole;
 
