@@ -110,11 +110,12 @@ enum Failure {
 }
 
 const LOST_WRITES: &str = "the cluster has lost writes that were archived";
+const DROPPED_ENTRIES: &str = "the nodes dropped log entries before they could be archived";
 
 const REBUILT: Failure = Failure::Broken("a group was rebuilt");
 const OTHER_HISTORY: Failure = Failure::Broken(LOST_WRITES);
 const FORKED: Failure = Failure::Broken("another copy of the cluster writes to the same location");
-const DROPPED: Failure = Failure::Broken("the nodes dropped log entries before they could be archived");
+const DROPPED: Failure = Failure::Broken(DROPPED_ENTRIES);
 const UNREADABLE: Failure = Failure::Broken("the newest archive file cannot be read");
 const NEW_SECRET: Failure = Failure::Broken("the cluster secret was changed");
 const CLOCK_SET_BACK: Failure = Failure::Broken("the clock was set back");
@@ -209,10 +210,15 @@ impl Archiver {
         let (mut tip, mut has_looked, mut source) = (None, false, NodeId(0));
         let mut claimant = Claimant::default();
         while let Some(mut point) = queue.recv().await {
-            let mut has_warned = false;
+            let (mut has_warned, mut has_looked_again) = (false, false);
             while let Err(failure) =
                 self.advance(&mut tip, &mut has_looked, point.clone(), &mut source, &mut claimant).await
             {
+                // After a change of leader, the former archiver may have stored these entries and released them.
+                if matches!(failure, Failure::Broken(DROPPED_ENTRIES)) && !has_looked_again {
+                    (has_looked, has_looked_again) = (false, true);
+                    continue;
+                }
                 match self.record_loss(failure, tip.as_ref(), &mut claimant).await {
                     Failure::Retry(error) => {
                         if !std::mem::replace(&mut has_warned, true) {
