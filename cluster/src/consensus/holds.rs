@@ -9,6 +9,9 @@ use wire::ids::Index;
 const ARCHIVE_HOLD_MAX: Duration = Duration::from_secs(120);
 /// Writes wait for the archive only this long after its last request, because it may have been turned off since.
 const ARCHIVE_WAIT_MAX: Duration = Duration::from_secs(15);
+/// Writes do not wait for an archive that has stored nothing for this long, because its store is down. This is twice
+/// the longest interval between restore points.
+const ARCHIVE_STALL_MAX: Duration = Duration::from_secs(120);
 
 /// Who needs the entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +39,8 @@ pub(super) struct ArchiveHold {
     /// Where the archive stood when this node dropped entries that it needed. No write waits for the archive until it
     /// has advanced from there, because it has a gap anyway.
     broken_at: Option<u64>,
+    /// When the archive last advanced, or had nothing to store.
+    advanced_at: Duration,
 }
 
 impl ArchiveHold {
@@ -44,7 +49,7 @@ impl ArchiveHold {
     pub(super) fn at_start(log_bytes: usize, now: Duration, settings: &Settings) -> ArchiveHold {
         let is_held = log_bytes > settings.window_bytes_max && !settings.archive_start_hold.is_zero();
         let request = Request { after: 0, until: now + settings.archive_start_hold, awaited_until: Duration::ZERO };
-        ArchiveHold { request: is_held.then_some(request), broken_at: None }
+        ArchiveHold { request: is_held.then_some(request), broken_at: None, advanced_at: now }
     }
 
     pub(super) fn after(&self) -> Option<u64> {
@@ -54,8 +59,16 @@ impl ArchiveHold {
     /// A new archiver asks for index 0 until it knows where the archive ends. That only prolongs an existing hold.
     pub(super) fn renew(&mut self, after: Index, now: Duration) {
         let after = self.after().filter(|_| after.0 == 0).unwrap_or(after.0);
+        if self.after().is_none_or(|before| after > before) {
+            self.advanced_at = now;
+        }
         self.broken_at.take_if(|broken_at| after > *broken_at);
         self.request = Some(Request { after, until: now + ARCHIVE_HOLD_MAX, awaited_until: now + ARCHIVE_WAIT_MAX });
+    }
+
+    /// Notes that the replica has no entries that wait for the archive.
+    pub(super) fn note_complete(&mut self, now: Duration) {
+        self.advanced_at = now;
     }
 
     pub(super) fn expire(&mut self, now: Duration) {
@@ -64,7 +77,8 @@ impl ArchiveHold {
 
     /// Whether writes are slowed down to keep this hold.
     pub(super) fn is_awaited(&self, now: Duration) -> bool {
-        self.broken_at.is_none() && self.request.is_some_and(|request| now < request.awaited_until)
+        let is_working = self.broken_at.is_none() && now < self.advanced_at + ARCHIVE_STALL_MAX;
+        is_working && self.request.is_some_and(|request| now < request.awaited_until)
     }
 
     pub(super) fn stop_awaiting(&mut self) {

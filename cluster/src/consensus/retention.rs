@@ -48,6 +48,9 @@ impl Replica {
     /// Brings the holds up to date, at each tick.
     pub(super) fn update_holds(&mut self, now: Duration, keeps_log_for_voters: bool) {
         self.archive_hold.expire(now);
+        if self.bytes_held_for(Holder::Archive) == 0 {
+            self.archive_hold.note_complete(now);
+        }
         let (raft, start) = (&self.node.raft, self.node.store().start());
         let announced = self.voter_hold.announced;
         if !keeps_log_for_voters {

@@ -120,3 +120,17 @@ fn writes_do_not_wait_for_an_archive_that_has_a_gap_or_has_stopped_asking() {
     harness.tick();
     assert_eq!(ticks_to_commit(&mut harness, LARGE), 0);
 }
+
+#[test]
+fn writes_stop_waiting_for_an_archive_that_keeps_asking_but_stores_nothing() {
+    let (mut harness, next) = holding();
+    write(&mut harness, 55);
+    let delays = [60, 60].map(|seconds| {
+        harness.now += Duration::from_secs(seconds);
+        harness.give(1, Input::HoldLog { group: GROUP, after: Index(0) });
+        harness.tick();
+        ticks_to_commit(&mut harness, LARGE)
+    });
+    assert!(delays[0] > 0 && delays[1] == 0, "{delays:?}");
+    assert!(read(&harness, 1, 0).first.0 <= next, "the entries must still be held");
+}
