@@ -157,6 +157,9 @@ impl Replica {
 
     fn send(&mut self, messages: Vec<pb::Message>, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         for mut message in messages {
+            if self.repeats_large_probe(&message, now, settings) {
+                continue;
+            }
             self.stamp_heartbeat(&mut message);
             self.announce_hold(&mut message);
             if message.get_msg_type() == pb::MessageType::MsgSnapshot {

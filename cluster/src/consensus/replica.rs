@@ -19,7 +19,7 @@ use super::settings::Settings;
 use super::unsynced::Unsynced;
 use crate::invariants::indexes_in_order;
 use raft::{RawNode, ReadOnlyOption};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use storage::log::ReplicaAppend;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
@@ -42,6 +42,8 @@ pub(super) struct Replica {
     pub(super) archive_hold: ArchiveHold,
     pub(super) voter_hold: VoterHold,
     pub(super) recent_commit: RecentCommit,
+    /// For each peer, the term and index of the last large probe, and when it was sent.
+    pub(super) large_probes: BTreeMap<u64, (u64, u64, Duration)>,
     /// The snapshot being installed. Meanwhile ticks, `MsgTimeoutNow` and other snapshots are ignored (Raft §3).
     pub(super) install: Option<Install>,
     /// Identifies the stored rows of a snapshot that raft-rs has accepted but not yet returned in a `Ready`.
@@ -128,6 +130,7 @@ impl Replica {
             archive_hold,
             voter_hold,
             recent_commit,
+            large_probes: BTreeMap::new(),
             install: None,
             staged_generation: None,
             append_must_sync: recovered.repair.is_some(),

@@ -109,6 +109,23 @@ impl Replica {
         }
     }
 
+    /// Whether the message repeats a large probe that may still be on its way. raft-rs repeats a probe for every
+    /// heartbeat response, and each read causes one. To Raft, a skipped probe is a lost message.
+    pub(super) fn repeats_large_probe(&mut self, message: &pb::Message, now: Duration, settings: &Settings) -> bool {
+        const LARGE_BYTES: usize = 64 << 10;
+        let is_large = message.entries.iter().map(|entry| entry.data.len()).sum::<usize>() >= LARGE_BYTES;
+        if !is_large || self.node.raft.prs().get(message.to).is_none_or(|peer| peer.state != ProgressState::Probe) {
+            return false;
+        }
+        let is_repeat = self.large_probes.get(&message.to).is_some_and(|(term, index, sent)| {
+            (*term, *index) == (message.term, message.index) && now < *sent + settings.election_max()
+        });
+        if !is_repeat {
+            self.large_probes.insert(message.to, (message.term, message.index, now));
+        }
+        is_repeat
+    }
+
     fn release(&mut self, holder: Holder, settings: &Settings) {
         let (group, limit_mib) = (self.group, settings.held_bytes_max >> 20);
         match holder {

@@ -10,6 +10,7 @@ mod memory_pool;
 mod package;
 mod partial_partitions;
 mod replication;
+mod restarts;
 mod retention;
 mod scrub;
 mod slow_work;
