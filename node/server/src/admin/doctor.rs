@@ -120,7 +120,10 @@ fn no_spare_voter(seen: &Overview, health: &Health) -> Vec<Finding> {
         Some(0) => vec![finding(
             ERROR,
             "the cluster tolerates 0 failures: at least one group would lose its quorum".into(),
-            "fix the other errors, or wait for replica moves to finish (commons moves)",
+            match seen.meta.topology.replication {
+                ..3 => "give each group three replicas: commons replicas raise 3",
+                _ => "fix the other errors, or wait for replica moves to finish (commons moves)",
+            },
         )],
         _ => vec![],
     }
