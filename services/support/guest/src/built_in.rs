@@ -9,8 +9,8 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 pub(crate) const DB: &str = "db";
 /// The host notes which of its keys a guest reads and sets.
 pub(crate) const CACHE: &str = "cache";
-/// The payments that only take money from a wallet, and so cannot be refunds.
-pub(crate) const CHARGES: [&str; 3] = ["wallet.Debit", "wallet.Authorize", "wallet.Capture"];
+/// The payments that only take money from a wallet, and so cannot be refunds. A `Capture` can release part of a hold.
+pub(crate) const CHARGES: [&str; 2] = ["wallet.Debit", "wallet.Authorize"];
 /// The host reads the values of environment variables from it.
 pub(crate) const SECRET: &str = "secret";
 /// The scope that is needed to refer to secrets.

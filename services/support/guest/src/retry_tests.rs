@@ -436,19 +436,29 @@ fn nothing_is_delivered_after_a_refund_of_any_kind() {
 }
 
 #[test]
-fn a_post_whose_body_was_still_arriving_at_a_refund_is_not_sent_again() {
+fn a_post_without_a_stored_reply_is_not_sent_again_after_a_refund() {
     let pass_over = |entries| {
         let mut pass = Pass::new(entries, 0);
         pass.set_gateway(Some(Arc::new(World::default())));
         pass
     };
     let request = (digest(&"POST"), 1);
-    for (endpoint, is_sent_again) in [("wallet.Credit", false), ("function.Call", false), ("wallet.Debit", true)] {
+    // The fetch is open at the first payment. The journal does not get its reply, as when that has no room.
+    for (payments, is_sent_again) in [
+        (&["wallet.Credit"][..], false),
+        (&["function.Call"], false),
+        (&["wallet.Capture"], false),
+        (&["wallet.Debit", "wallet.Credit"], false),
+        (&["wallet.Debit"], true),
+    ] {
         let mut first = pass_over(vec![Entry::Caller(Caller::default()), Entry::Edition(2027)]);
         first.open_fetches.insert(request, Progress::Receiving);
-        let (endpoint, body) = (String::from(endpoint), digest(&endpoint));
-        let payment = Write { endpoint, key: String::new(), number: 1, body, renewals: 0, cache_key: None };
-        assert!(first.begin_write(payment).is_ok());
+        for endpoint in payments {
+            let (endpoint, body) = (String::from(*endpoint), digest(endpoint));
+            let payment = Write { endpoint, key: String::new(), number: 1, body, renewals: 0, cache_key: None };
+            assert!(first.begin_write(payment).is_ok());
+            first.open_fetches.clear();
+        }
         assert_eq!(pass_over(first.entries).begin_fetch(request, Source::UnsafeFetch), is_sent_again);
     }
 }

@@ -57,9 +57,8 @@ pub enum Entry {
     Branch,
     /// A later path has overwritten the record of this write. If the code makes it again, it is a new write.
     Superseded(Write),
-    /// A fetch had no complete response when the next payment began. It may be refunded if that payment is a
-    /// possible refund.
-    Unanswered { request: RequestKey, is_given_up: bool, may_be_refunded: bool },
+    /// A fetch had no complete response when the next payment began.
+    Unanswered { request: RequestKey, is_given_up: bool },
     /// The `if_version` that was added to each part of a write, or 0.
     Guard(Write, Vec<i64>),
     /// Before a write without a guard, the record with this digest had this version, which the code had not seen.

@@ -16,12 +16,10 @@ pub struct Paid {
     pub(super) payments: Vec<Write>,
     /// The failures before the last payment, and the responses to fetches such as a `POST`.
     pub(super) replies: BTreeMap<RequestKey, Observed>,
-    /// The fetches that were still in progress at a payment, as in a parallel branch.
+    /// The fetches that were still in progress at a charge, as in a parallel branch, and that no refund has followed.
     in_progress: BTreeSet<RequestKey>,
     /// The fetches for which the code had stopped waiting.
     given_up: BTreeSet<RequestKey>,
-    /// The fetches that had no complete response at a possible refund, and so may have lost a race.
-    refunded: BTreeSet<RequestKey>,
     pub(super) follows_failure: bool,
     /// The last payment that [may be a refund](may_be_refund).
     pub(super) refund: Option<Write>,
@@ -55,7 +53,7 @@ impl Pass {
         let replies = latest_replies(&self.entries);
         let mut occurrences = BTreeMap::<Digest, u32>::new();
         let mut paid = Paid::default();
-        let mut last = 0;
+        let (mut last, mut last_refund) = (0, 0);
         for (at, entry) in self.entries.iter().enumerate() {
             let Some(write) = entry.write().filter(|write| self.may_pay(write)) else { continue };
             let request = digest(&(write.body, &write.key));
@@ -67,6 +65,7 @@ impl Pass {
                 last = at;
                 if may_be_refund(write) {
                     paid.refund = Some(write.clone());
+                    last_refund = at;
                 }
             }
         }
@@ -76,12 +75,13 @@ impl Pass {
                 paid.replies.insert(request, replies[&request].clone());
             }
         }
-        for entry in &self.entries[..last] {
-            if let Entry::Unanswered { request, is_given_up, may_be_refunded } = entry {
-                let fetches = if *is_given_up { &mut paid.given_up } else { &mut paid.in_progress };
-                fetches.insert(*request);
-                paid.follows_failure |= is_given_up;
-                paid.refunded.extend(may_be_refunded.then_some(*request));
+        for (at, entry) in self.entries[..last].iter().enumerate() {
+            let Entry::Unanswered { request, is_given_up } = entry else { continue };
+            if *is_given_up {
+                paid.given_up.insert(*request);
+                paid.follows_failure = true;
+            } else if at > last_refund {
+                paid.in_progress.insert(*request);
             }
         }
         paid
@@ -119,8 +119,7 @@ impl Pass {
 
     /// Returns whether a fetch such as a `POST` may be sent. One with a streamed body has no `request`.
     pub fn admits_unsafe_fetch(&mut self, request: Option<RequestKey>) -> bool {
-        let was_in_progress = request
-            .is_some_and(|request| self.paid.in_progress.contains(&request) && !self.paid.refunded.contains(&request));
+        let was_in_progress = request.is_some_and(|request| self.paid.in_progress.contains(&request));
         was_in_progress || self.may_renew_token() || self.admits_new_effect()
     }
 
@@ -149,7 +148,7 @@ impl Pass {
         if !self.open_fetches.is_empty() && self.protects_payments() && self.may_pay(write) {
             for (request, progress) in &self.open_fetches {
                 let is_given_up = *progress == Progress::GivenUp;
-                let entry = Entry::Unanswered { request: *request, is_given_up, may_be_refunded: may_be_refund(write) };
+                let entry = Entry::Unanswered { request: *request, is_given_up };
                 if !self.entries.contains(&entry) {
                     self.entries.push(entry);
                 }
@@ -165,7 +164,7 @@ impl Pass {
             return;
         }
         for entry in &mut self.entries {
-            if let Entry::Unanswered { request, is_given_up: is_given_up @ false, .. } = entry
+            if let Entry::Unanswered { request, is_given_up: is_given_up @ false } = entry
                 && self.open_fetches.get(request).is_some_and(|progress| *progress != Progress::Receiving)
             {
                 *is_given_up = true;
