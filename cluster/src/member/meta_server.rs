@@ -66,6 +66,7 @@ impl MemberState {
             }
             MetaRequest::Rotate(begin) => self.begin_rotation(begin).await,
             MetaRequest::SecretSource => MetaResponse::SecretSource(self.listed_secrets()),
+            MetaRequest::RecordSource { node, has_source } => self.record_source(node, has_source).await,
             MetaRequest::Followed { node, number, phase } => self.confirm_rotation(node, number, phase).await,
             MetaRequest::Duty { node, duty, force } => {
                 let set = self.update(move |meta| {

@@ -67,6 +67,7 @@ pub(crate) fn unregister(meta: &mut Meta, node: NodeId) {
     meta.nodes.retain(|row| row.node != node);
     meta.duties.remove(&node);
     meta.absent.remove(&node);
+    meta.secret_sources.remove(&node);
     meta.removed.insert(node);
 }
 

@@ -120,6 +120,8 @@ pub struct Meta {
     pub voters: Option<Voters>,
     /// The replicas whose rows differed in the latest comparison of their group.
     pub differences: differences::Differences,
+    /// The nodes that read the cluster secret from a secret source (P19).
+    pub secret_sources: BTreeSet<NodeId>,
 }
 
 impl std::fmt::Debug for Meta {
@@ -161,6 +163,7 @@ impl Meta {
             rebuilds,
             voters: None,
             differences: BTreeMap::new(),
+            secret_sources: BTreeSet::new(),
         }
     }
 

@@ -28,6 +28,7 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     meta.nodes.push(NodeRow { node, incarnation: Incarnation(0), ..row });
     meta.duties.clear();
     meta.absent.clear();
+    meta.secret_sources.clear();
     // Recovery creates a new secret, so any rotation is obsolete.
     meta.rotation = None;
     let topology = &mut meta.topology;

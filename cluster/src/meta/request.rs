@@ -59,6 +59,8 @@ pub enum MetaRequest {
     RaiseReplication { factor: u32 },
     /// Return which secrets the receiver's secret source lists. Any node answers this. Format 7 introduced it.
     SecretSource,
+    /// Record whether the node has a secret source. Format 7 introduced it.
+    RecordSource { node: NodeId, has_source: bool },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -35,6 +35,8 @@ const DIFFERENCES: &str = "differences";
 /// Format 7 introduced this row. It says whether each electorate in `voters` uses leases, and is missing if the
 /// replication factor implies that.
 const LEASES: &str = "leases";
+/// Format 7 introduced this row too.
+const SECRET_SOURCES: &str = "secret_sources";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -61,6 +63,7 @@ impl Meta {
             rebuilds,
             voters,
             differences,
+            secret_sources,
         } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
@@ -100,6 +103,9 @@ impl Meta {
         if !differences.is_empty() {
             rows.insert(DIFFERENCES.into(), row(differences)?);
         }
+        if !secret_sources.is_empty() {
+            rows.insert(SECRET_SOURCES.into(), row(secret_sources)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -110,8 +116,21 @@ impl Meta {
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend(
-            [BACKUPS, BACKUP_HEALTH, FOUNDED, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS, LEASES, DIFFERENCES]
-                .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
+            [
+                BACKUPS,
+                BACKUP_HEALTH,
+                FOUNDED,
+                ROTATION,
+                DUTIES,
+                REMOVED,
+                ABSENT,
+                REBUILDS,
+                VOTERS,
+                LEASES,
+                DIFFERENCES,
+                SECRET_SOURCES,
+            ]
+            .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
         Ok(ops)
@@ -141,6 +160,7 @@ impl Meta {
             rebuilds: get(rows, REBUILDS)?.unwrap_or_default(),
             voters,
             differences: get(rows, DIFFERENCES)?.unwrap_or_default(),
+            secret_sources: get(rows, SECRET_SOURCES)?.unwrap_or_default(),
         })
     }
 }
@@ -214,6 +234,7 @@ mod tests {
         meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
         meta.voters = Some(Voters { current: [rebuild.into].into(), uses_leases: true, next: None });
         meta.differences.insert(rebuild.into, crate::meta::differences::Difference::Minority);
+        meta.secret_sources.insert(NodeId(1));
         meta
     }
 

@@ -182,6 +182,22 @@ async fn a_source_is_refused_while_the_cluster_can_go_back_to_an_earlier_release
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rotation_is_refused_while_the_only_node_with_a_source_is_down() -> Result<()> {
+    let first = small()?.start().await?;
+    let joining = || anyhow::Ok(small()?.arg("--join").arg(first.listen().to_string()));
+    let mut setup = joining()?;
+    list(&setup, &[&secret("show", &first)?])?;
+    setup.set("--secret-source", source(&setup));
+    let mut with_source = setup.start().await?;
+    let _third = joining()?.arg("--secret-file").arg(first.path("secret")).start().await?;
+    let tolerates = || async { Ok((first.status().await?["tolerates_failures"] == 1).then_some(())) };
+    wait::until("a cluster that tolerates a failure", TIMEOUT, tolerates).await?;
+
+    with_source.stop().await?;
+    refuse(&format!("secret rotate --data {} --node {}", first.data().display(), first.listen()), "n2 is down")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rotation_waits_for_every_source_and_survives_restarts_a_missed_end_and_a_recovery() -> Result<()> {
     let [old, new, unused] = [succeed("secret new")?, succeed("secret new")?, succeed("secret new")?];
     let mut nodes: Vec<Node> = vec![];

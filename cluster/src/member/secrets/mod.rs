@@ -49,6 +49,7 @@ pub(super) async fn follow(inner: Arc<MemberState>) {
             );
         }
         was_locked_out = locked_out;
+        inner.report_source(&keyring, &meta).await;
         let Some(rotation) = &meta.rotation else {
             inner.advance(&keyring, &meta).await;
             continue;

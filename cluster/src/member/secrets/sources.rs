@@ -3,9 +3,10 @@
 use crate::member::MemberState;
 use crate::meta::Meta;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::trust::KeyId;
 use crate::trust::rotation::Begin;
 use crate::trust::source::{self, Source};
+use crate::trust::{KeyId, Keyring};
+use std::collections::BTreeSet;
 use wire::ids::NodeId;
 
 /// What the meta leader knows about a node's source.
@@ -30,6 +31,29 @@ impl MemberState {
         }
     }
 
+    /// Tells meta whether this node has a source, so that a rotation waits for the node even while it is down.
+    pub(super) async fn report_source(&self, keyring: &Keyring, meta: &Meta) {
+        let (node, has_source) = (self.me(), keyring.secrets().vault.is_some());
+        let is_recorded = meta.secret_sources.contains(&node) == has_source;
+        if is_recorded || !source::is_supported(meta.active) || self.registered.borrow().is_err() {
+            return;
+        }
+        // The report is repeated on every tick until meta records it.
+        let answer = self.ask_leader(&MetaRequest::RecordSource { node, has_source }).await;
+        if let Ok(MetaResponse::Refused(why)) | Err(why) = answer {
+            tracing::debug!(why, "could not report this node's secret source to the meta leader");
+        }
+    }
+
+    pub(in crate::member) async fn record_source(&self, node: NodeId, has_source: bool) -> MetaResponse {
+        let recorded = self.update(move |meta| {
+            meta.secret_sources.retain(|listed| *listed != node);
+            meta.secret_sources.extend(has_source.then_some(node));
+            Ok(())
+        });
+        recorded.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
+    }
+
     /// Asks all nodes about their sources, and returns why the rotation must not begin yet.
     pub(super) async fn check_sources(&self, meta: &Meta, asked: &Begin) -> Result<(), String> {
         let can_ask = source::is_supported(meta.active);
@@ -41,7 +65,7 @@ impl MemberState {
             };
             (row.node, listing)
         });
-        check(&futures::future::join_all(listings).await, asked.from, asked.to)
+        check(&futures::future::join_all(listings).await, &meta.secret_sources, asked.from, asked.to)
     }
 
     async fn listing_of(&self, node: NodeId) -> Listing {
@@ -53,10 +77,15 @@ impl MemberState {
     }
 }
 
-/// A source needs the old secret too, because its node may restart before it has learned of the rotation. A cluster in
-/// which no node reports a source rotates even while a node is down.
-fn check(listings: &[(NodeId, Listing)], from: KeyId, to: KeyId) -> Result<(), String> {
-    if !listings.iter().any(|(_, listing)| matches!(listing, Listing::Lists(_))) {
+/// A source needs the old secret too, because its node may restart before it has learned of the rotation. A cluster
+/// without sources rotates even while a node is down. `recorded` names the nodes that had a source when they last ran.
+fn check(listings: &[(NodeId, Listing)], recorded: &BTreeSet<NodeId>, from: KeyId, to: KeyId) -> Result<(), String> {
+    let has_source = |(node, listing): &(NodeId, Listing)| match listing {
+        Listing::NoSource => false,
+        Listing::Lists(_) => true,
+        Listing::Unknown => recorded.contains(node),
+    };
+    if !listings.iter().any(has_source) {
         return Ok(());
     }
     let obstacle = |(node, listing): &(NodeId, Listing)| match listing {
@@ -97,9 +126,19 @@ mod tests {
             (Lists(vec![new]), both(), Some("n1 lacks the old secret")),
             (both(), Lists(vec![]), Some("n2 lacks the new secret")),
         ] {
-            let refused = check(&[(NodeId(1), first), (NodeId(2), second)], old, new).err();
+            let refused = check(&[(NodeId(1), first), (NodeId(2), second)], &BTreeSet::new(), old, new).err();
             assert_eq!(refused.is_some(), obstacle.is_some(), "{refused:?}");
             assert!(refused.unwrap_or_default().contains(obstacle.unwrap_or_default()), "{obstacle:?}");
         }
+    }
+
+    #[test]
+    fn a_rotation_waits_for_the_only_node_with_a_source_while_it_is_down() {
+        let recorded = BTreeSet::from([NodeId(2)]);
+        let rotate = |second| check(&[(NodeId(1), NoSource), second], &recorded, KeyId(1), KeyId(2));
+        assert!(rotate((NodeId(2), Unknown)).unwrap_err().contains("n2 is down"));
+        // The record does not count once the node has given up its source, or has left the cluster.
+        assert_eq!(rotate((NodeId(2), NoSource)), Ok(()));
+        assert_eq!(rotate((NodeId(3), Unknown)), Ok(()));
     }
 }

@@ -79,6 +79,7 @@ mod tests {
             rebuilds: BTreeMap::new(),
             voters: None,
             differences: Default::default(),
+            secret_sources: BTreeSet::new(),
         }
     }
 
