@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tests::backups::{restore, run_cli};
+use tests::faults::Failing;
 use tests::place::{self, TempDir};
 use tests::{Node, Setup, Verb, cli, wait};
 
@@ -58,6 +59,34 @@ async fn doctor(node: &Node, code: i32, text: &str) -> Result<String> {
         Ok((output.code == Some(code) && output.out.contains(text)).then_some(output.out))
     })
     .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_backup_on_a_slow_and_busy_disk_is_the_base_of_the_archive() -> Result<()> {
+    let (store, (setup, slow_disk)) = (TempDir::new()?, Failing::slowing(setup()?, 1, 220_000)?);
+    let node = setup.start().await?;
+    slow_disk.arm()?;
+    let write = async |_| -> Result<()> {
+        loop {
+            node.caller().call("/v1/cache/Increment", &json!({"key": "busy", "value": 1})).await?.done()?;
+        }
+    };
+    let archive = async {
+        node.caller().call("/v1/_/SetSetting", &json!({"key": "backup.to", "value": store.path()})).await?.done()?;
+        wait::until("a range of restorable times", TIMEOUT, || async {
+            wait::pass(Duration::from_secs(1)).await;
+            let listed = cli::commons(["backup", "list", "--from", &store.path().to_string_lossy(), "-o", "json"])?;
+            Ok(listed.json().ok().filter(|listed| listed["ranges"][0].is_object()))
+        })
+        .await
+    };
+    let listed = tokio::select! {
+        biased;
+        listed = archive => listed?,
+        failed = futures::future::try_join_all((0..4).map(write)) => return failed.map(drop),
+    };
+    ensure!(fs::read_dir(store.path().join("manifests"))?.count() == 1, "a second backup was needed: {listed}");
+    Ok(())
 }
 
 #[tokio::test]

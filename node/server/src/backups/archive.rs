@@ -30,8 +30,9 @@ pub static ARCHIVE_EVERY: Setting = Setting::duration(
 });
 
 const TICK: Duration = Duration::from_secs(1);
-/// How long a scheduled backup waits for the log archive to write its first restore point.
-const BEGIN_WAIT: Duration = Duration::from_secs(5);
+/// How long a scheduled backup waits for the log archive to take its first restore point. On a slow disk, the archiver
+/// reaches its longest pause of writes only after seven seconds, and tries again eight seconds later.
+const BEGIN_WAIT: Duration = Duration::from_secs(20);
 /// The shortest wait between the extra backups that are made to end a gap in the log archive. The wait doubles while
 /// gaps recur.
 const GAP_WAIT_MIN: Duration = Duration::from_secs(15);
@@ -176,7 +177,7 @@ impl Archive {
         self.state().losses
     }
 
-    /// Waits briefly for the archive's first restore point, so that the next backup can serve as the base from which
+    /// Waits for the archive's first restore point, so that the next backup can serve as the base from which
     /// the archived log is replayed.
     pub(super) async fn begun(&self, location: &str) {
         if self.target().is_some() {
