@@ -1,23 +1,26 @@
 //! Answers `GET` on a public route with a redirect, the content, a range of it, or 304 Not Modified.
 
 use super::{RouteCall, content, sandboxing, value};
+use crate::ingress::http::files::empty;
 use crate::ingress::http::files::get::NO_SUCH_RANGE;
 use crate::ingress::http::files::range::{self, RequestedRange};
-use crate::ingress::http::files::{PART_TIMEOUT, empty};
 use crate::ingress::http::reply;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
 use axum::response::Response;
 use sdk::public::Served;
 use service_support_memory::Pool;
+use std::time::Duration;
 use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
 const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
+/// A browser does not retry a picture, and a small node needs about a second for each thumbnail of a gallery. Proxies such
+/// as nginx give up after a minute.
+const TIMEOUT: Duration = Duration::from_secs(55);
 
 pub async fn get(mut route_call: RouteCall, parts: &Parts, pool: &Pool) -> Result<Response, Error> {
     // Do not retry, because the request may have side effects, such as counting a visit or using up a limited link.
-    // The call gets more than the usual time, because a browser does not retry a picture that had to wait.
-    let served = route_call.call_within(PART_TIMEOUT, RequestId::None).await?;
+    let served = route_call.call_within(TIMEOUT, RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
