@@ -51,32 +51,29 @@ async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
     Ok(())
 }
 
-/// With 64 writers, at least 20 commands share an fsync. The disk is slowed to 20 ms per fsync, so that the result does
-/// not depend on the machine. The figure for the real disk is printed too.
+/// With 64 writers, at least 20 commands share an fsync. The disk is slowed to 100 ms per fsync, so that even a busy
+/// processor prepares that many commands during one. The figure for the real disk is printed too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sixty_four_writers_share_their_syncs() -> Result<()> {
-    let own = writers(Setup::new(Verb::Start)?.start().await?).await?;
-    let slow = writers(Failing::slow(Setup::new(Verb::Start)?, "log", 20_000)?.start().await?).await?;
-    println!("commands per fsync with 64 writers: {slow:.1} with 20 ms per fsync, {own:.1} on the real disk");
+    let own = writers(Setup::new(Verb::Start)?.start().await?, 60).await?;
+    let slow = writers(Failing::slow(Setup::new(Verb::Start)?, "log", 100_000)?.start().await?, 20).await?;
+    println!("commands per fsync with 64 writers: {slow:.1} with 100 ms per fsync, {own:.1} on the real disk");
     ensure!(slow >= 20.0, "only {slow:.1} commands per fsync with 64 writers");
     ensure!(own > 1.0, "only {own:.1} commands per fsync on this machine's own disk");
     Ok(())
 }
 
 /// Runs the writers and returns the number of calls per fsync.
-async fn writers(node: Node) -> Result<f64> {
+async fn writers(node: Node, calls_per_writer: usize) -> Result<f64> {
     const WRITERS: usize = 64;
-    const CALLS_PER_WRITER: usize = 60;
     let client = node.client().await?;
-    for n in 0..WRITERS {
-        let request = services::wallet::CreateRequest { id: format!("w{n}"), ..Default::default() };
-        client.call(request).await?;
-    }
+    let create = |n| client.call(services::wallet::CreateRequest { id: format!("w{n}"), ..Default::default() });
+    futures::future::try_join_all((0..WRITERS).map(create)).await?;
     let before = syncs(&node).await?;
     let writers = (0..WRITERS).map(|n| {
         let client = client.clone();
         tokio::spawn(async move {
-            for _ in 0..CALLS_PER_WRITER {
+            for _ in 0..calls_per_writer {
                 let (id, reference) = (format!("w{n}"), "x".into());
                 client.call(CreditRequest { id, amount: 1, reference, ..Default::default() }).await?;
             }
@@ -89,7 +86,7 @@ async fn writers(node: Node) -> Result<f64> {
     }
     let taken = syncs(&node).await? - before;
     ensure!(taken > 0, "the node replied without any fsync");
-    Ok((WRITERS * CALLS_PER_WRITER) as f64 / taken as f64)
+    Ok((WRITERS * calls_per_writer) as f64 / taken as f64)
 }
 
 async fn syncs(node: &Node) -> Result<u64> {
