@@ -17,7 +17,7 @@ export interface ServerStreamOptions {
 }
 
 /** A failed call. */
-export interface ServerError extends Error, Pick<CommonsError, "code" | "reason" | "outcome" | "failedAt"> {
+export interface ServerError extends Error, Pick<CommonsError, "code" | "reason" | "outcome" | "failedAt" | "data"> {
   readonly detail: string;
 }
 

@@ -48,6 +48,8 @@ export class CommonsError extends Error {
   readonly hint: string | undefined;
   /** The index of the refused write or check, the rule that refused it, and the bad fields of a record, if the node named them. */
   readonly failedAt?: { write?: number; check?: number; rule?: string; fields?: { field: string; keyword: string; problem: string }[] };
+  /** The object that a package's endpoint has added to its refusal. */
+  readonly data?: Record<string, unknown>;
   /** When trying again may help; 0 if the node did not say. */
   readonly retryAfterMs: number;
   /** The key that the call was sent with. */

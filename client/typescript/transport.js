@@ -19,9 +19,9 @@ const lacksToken = (options) => [null, "null", "undefined"].includes(options.tok
 export class CommonsError extends Error {
   name = "CommonsError";
 
-  constructor({ detail, code, reason, outcome, source, hint, failed_at: failedAt, retry_after_ms: retryAfterMs = 0 }, options) {
+  constructor({ detail, code, reason, outcome, source, hint, failed_at: failedAt, data, retry_after_ms: retryAfterMs = 0 }, options) {
     super(detail, options);
-    Object.assign(this, { code, reason, outcome, source, hint, retryAfterMs }, failedAt && { failedAt });
+    Object.assign(this, { code, reason, outcome, source, hint, retryAfterMs }, failedAt && { failedAt }, data && { data });
   }
 }
 

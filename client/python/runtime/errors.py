@@ -26,6 +26,8 @@ class CommonsError(Exception):
     """Advice for people, if there is any."""
     failed_at: dict[str, Any] | None = None
     """The index of the refused `write` or `check`, the `rule` that refused it, and the bad `fields`, if known."""
+    data: dict[str, Any] | None = None
+    """The object that a package's endpoint has added to its refusal, if any."""
     retry_after_ms: int = 0
     """The milliseconds after which a retry may succeed, or 0 if that is unknown."""
     request_id: str | None = None
@@ -73,6 +75,7 @@ def from_json(value: Any) -> CommonsError | None:
     error.code, error.reason, error.outcome = value["code"], value["reason"], value["outcome"]
     error.source, error.hint = value["source"], value.get("hint", "")
     error.retry_after_ms, error.failed_at = value.get("retry_after_ms", 0), value.get("failed_at")
+    error.data = value.get("data")
     return error
 
 
