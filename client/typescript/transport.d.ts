@@ -54,6 +54,8 @@ export class CommonsError extends Error {
   readonly retryAfterMs: number;
   /** The key that the call was sent with. */
   readonly idempotencyKey: string | undefined;
+  /** The id under which `commons requests` finds the last try. It is absent unless a node sent the error over HTTP. */
+  readonly traceId?: string;
 }
 
 // The rest is used only inside the package.

@@ -36,6 +36,12 @@ export function asCommonsError(cause) {
 /** Returns the error that a node sent as JSON. */
 export const nodeError = (object) => new CommonsError(object);
 
+/** Returns the error that a node sent in an HTTP response, with that response's trace id. */
+function responseError(object, response) {
+  const traceId = response.headers?.get("Commons-Trace-Id");
+  return Object.assign(new CommonsError(object), traceId && { traceId });
+}
+
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
 /** Returns a listener that logs each distinct message once. `describe` makes a message of what the listener gets. */
@@ -102,7 +108,8 @@ export class Transport {
   }
 
   async stream(path, body, attempt, signal) {
-    return items((await this.#post(path, body, attempt)).body.getReader(), signal);
+    const response = await this.#post(path, body, attempt);
+    return items(response.body.getReader(), signal, response);
   }
 
   reportIgnored(fields, endpoint) {
@@ -176,12 +183,12 @@ export class Transport {
     this.reportIgnored(response.headers?.get("Commons-Ignored-Fields")?.split(/, */), path.slice("/v1/".length));
     if (response.ok) return response;
     const error = await response.json().catch(() => null);
-    throw isErrorObject(error) ? new CommonsError(error) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);
+    throw isErrorObject(error) ? responseError(error, response) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);
   }
 }
 
 /** One JSON object a line. Blank lines keep the connection alive; an error is the last line. */
-async function* items(reader, signal) {
+async function* items(reader, signal, response) {
   const decoder = new TextDecoder();
   let rest = "";
   try {
@@ -190,7 +197,7 @@ async function* items(reader, signal) {
       rest = lines.pop();
       for (const line of lines.filter(Boolean)) {
         const item = JSON.parse(line);
-        if (isErrorObject(item)) throw new CommonsError(item);
+        if (isErrorObject(item)) throw responseError(item, response);
         yield item;
       }
     }

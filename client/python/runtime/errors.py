@@ -4,6 +4,7 @@ import functools
 import inspect
 import logging
 import warnings
+from http.client import HTTPResponse
 from typing import Any, Literal
 
 Outcome = Literal["not_run", "ran", "unknown"]
@@ -32,6 +33,8 @@ class CommonsError(Exception):
     """The milliseconds after which a retry may succeed, or 0 if that is unknown."""
     request_id: str | None = None
     """The id under which a write was sent."""
+    trace_id: str | None = None
+    """The id under which `commons requests` finds the last attempt, if a node reported the error."""
 
     def __init__(self, detail: str) -> None:
         super().__init__(detail)
@@ -67,8 +70,8 @@ def _log_once(message: str) -> None:
     logging.getLogger("commons_client").warning("%s", message)
 
 
-def from_json(value: Any) -> CommonsError | None:
-    """Returns the error that a JSON value describes, or None if it is not a node's error object."""
+def from_json(value: Any, response: HTTPResponse) -> CommonsError | None:
+    """Returns the error that a JSON value in a response describes, or None if it is not a node's error object."""
     if not isinstance(value, dict) or not all(field in value for field in _FIELDS):
         return None
     error = CommonsError(value["detail"])
@@ -76,6 +79,7 @@ def from_json(value: Any) -> CommonsError | None:
     error.source, error.hint = value["source"], value.get("hint", "")
     error.retry_after_ms, error.failed_at = value.get("retry_after_ms", 0), value.get("failed_at")
     error.data = value.get("data")
+    error.trace_id = response.getheader("Commons-Trace-Id")
     return error
 
 

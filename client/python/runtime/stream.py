@@ -115,7 +115,7 @@ def _values(exchange: Exchange) -> Iterator[Any]:
             *lines, rest = (rest + piece).split(b"\n")
             for line in filter(bytes.strip, lines):
                 value = json.loads(line)
-                if error := errors.from_json(value):
+                if error := errors.from_json(value, exchange.response):
                     raise error
                 yield value
         if rest:

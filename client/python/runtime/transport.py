@@ -197,7 +197,7 @@ def _attempt(
             reply = take(Exchange(node, connection, sock, response))
             errors.log_warnings(path, reply)
             return reply
-        raise _refusal(node, response.status, response.read())
+        raise _refusal(node, response)
     except BaseException as cause:
         connection.close()
         if isinstance(cause, OSError | http.client.HTTPException | json.JSONDecodeError | UnicodeDecodeError):
@@ -205,9 +205,10 @@ def _attempt(
         raise
 
 
-def _refusal(node: Node, status: int, body: bytes) -> CommonsError:
+def _refusal(node: Node, response: http.client.HTTPResponse) -> CommonsError:
+    status, body = response.status, response.read()
     try:
-        error = errors.from_json(json.loads(body))
+        error = errors.from_json(json.loads(body), response)
     except ValueError:
         error = None
     # A proxy answers with these statuses while its node is down or busy.

@@ -37,6 +37,23 @@ export async function run(url: string, token: string, id: string) {
   await streams(commons, id);
   await ignoredFields(url, token, id);
   await warnings(url, token);
+  await traceIds(url, token, id);
+}
+
+async function traceIds(url: string, token: string, id: string) {
+  let sent: string | null = null;
+  const noting: typeof fetch = async (...args) => {
+    const response = await fetch(...args);
+    sent = response.headers.get("Commons-Trace-Id");
+    return response;
+  };
+  const { traceId } = await failure(new Commons({ url, token, fetch: noting }).wallet.debit({ id, amount: 2n ** 60n, reference: "x" }));
+  equal([traceId, traceId?.length], [sent, 32]);
+
+  const ending = async () => new Response(`${REFUSAL}\n`, { headers: { "Commons-Trace-Id": "abc" } });
+  equal((await failure((await new Commons({ fetch: ending }).helloworld.stream()).next())).traceId, "abc");
+  const silent = new Commons({ fetch: () => Promise.reject(new TypeError("lost")), timeoutMs: 20 });
+  equal("traceId" in (await failure(silent.wallet.balance())), false);
 }
 
 async function warnings(url: string, token: string) {

@@ -107,6 +107,19 @@ class ClientTest(unittest.TestCase):
         self.assertIn("wallet.Create", error.hint)
         self.assertEqual(self.failure(self.commons.cache.set, key="k", value="x" * (8 << 20)).code, 413)
 
+    def test_an_error_has_the_trace_id_of_its_response(self):
+        error = self.failure(self.commons.wallet.debit, id="nobody", amount=1, reference="x")
+        self.assertRegex(error.trace_id, "^[0-9a-f]{32}$")
+        self.commons.db.set_schema(database="traced", tables={"posts": {}})
+        with self.commons.db.watch_page(table="traced/posts") as pages:
+            next(pages)
+            self.commons.db.drop_database(database="traced")
+            ended = self.failure(lambda: list(pages))
+        self.assertRegex(ended.trace_id, "^[0-9a-f]{32}$")
+        self.assertNotEqual(ended.trace_id, error.trace_id)
+        with Commons(self.refusing_url(), timeout_s=0.2) as commons:
+            self.assertIsNone(self.failure(commons.wallet.balance).trace_id)
+
     def test_a_lost_reply_is_retried_on_the_next_node_and_counts_once(self):
         self.proxy.break_after = 0
         with Commons([self.refusing_url(), self.proxy.url, URL], token=TOKEN) as commons:
