@@ -23,6 +23,13 @@ import { workflowRun } from "./workflow.js";
  */
 export const methodName = (endpoint) => endpoint.replace(/^[A-Z]+(?![a-z])|^[A-Z]/, (start) => start.toLowerCase());
 
+/**
+ * The function that each client calls after a successful call of `db`, and awaits before that call returns. `live.js`
+ * registers it under the client's `auth`, so that programs without live queries need not load that file.
+ * @type {WeakMap<Auth, (endpoint: string, request: Fields, signal: AbortSignal | undefined) => Promise<unknown>>}
+ */
+export const dbObservers = new WeakMap();
+
 export class Client {
   #transport;
   #auth;
@@ -89,9 +96,22 @@ export class Client {
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);
-      return this.#transport[kind](`/v1/${service}/${name}`, request, options);
+      return this.#send(kind, service, name, request, options);
     };
     return kind === "stream" ? call : withPaging(call);
+  }
+
+  /**
+   * @param {"read" | "write"} kind
+   * @param {string} service
+   * @param {string} name
+   * @param {Fields | undefined} request
+   * @param {CallOptions} options
+   */
+  async #send(kind, service, name, request, options) {
+    const reply = await this.#transport[kind](`/v1/${service}/${name}`, request, options);
+    if (service === "db") await dbObservers.get(this.#auth)?.(name, request ?? {}, options.signal);
+    return reply;
   }
 
   /**
@@ -104,7 +124,7 @@ export class Client {
     if (given?.idempotencyKey) throw new TypeError("idempotencyKey: each attempt of a transaction gets its own");
     const options = { ...given, ...this.auth.caller };
     /** @type {import("./transaction.js").DbCall} */
-    const call = (name, request) => this.#transport[name === "Transact" ? "write" : "read"](`/v1/db/${name}`, request, options);
+    const call = (name, request) => this.#send(name === "Transact" ? "write" : "read", "db", name, request, options);
     return runTransaction(call, database, callback);
   }
 

@@ -15,7 +15,12 @@ export interface LivePage<T> {
   readonly cursor: string;
   /** Whether the first page for this request and user has yet to arrive. */
   readonly loading: boolean;
-  /** Why the page cannot be read. The hook keeps trying. */
+  /**
+   * Whether the page is being kept current. It is false while the page loads, has an error or reconnects, and while it
+   * lacks a write to its table that `client.db` or `client.transaction` has returned from.
+   */
+  readonly connected: boolean;
+  /** Why the page cannot be read. The hook keeps trying. A request that changes on every render gets `unstable_request`. */
   readonly error: CommonsError | null;
 }
 

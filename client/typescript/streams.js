@@ -19,7 +19,7 @@ const REOPEN_PAUSE_MS_MIN = 100;
 const REOPEN_PAUSE_MS_MAX = 5000;
 
 /** @param {CommonsError} error */
-const isTemporary = (error) => mayPass(error) || ["access_token_expired", "request_too_slow"].includes(error.reason);
+export const isTemporary = (error) => mayPass(error) || ["access_token_expired", "request_too_slow"].includes(error.reason);
 
 export class Streams {
   #transport;

@@ -4,11 +4,11 @@ const { execFileSync } = require("node:child_process");
 const { once } = require("node:events");
 const { copyFileSync, readFileSync, writeFileSync } = require("node:fs");
 const { createServer } = require("node:http");
-const { join } = require("node:path");
+const { dirname, join } = require("node:path");
 const { address, token, folder, withPage } = require("./chromium.js");
 
 const PAGE = `<!doctype html><link rel="icon" href="data:,">
-<script type="importmap">{"imports": {"commons-client": "/node_modules/commons-client/index.js"}}</script>`;
+<script type="importmap">{"imports": {"commons-client": "/node_modules/commons-client/index.js", "react": "/react.js"}}</script>`;
 
 // Debian 12 has Node 18, where it is no global yet.
 globalThis.crypto ??= require("node:crypto").webcrypto;
@@ -18,6 +18,19 @@ const node = (...args) => execFileSync(process.execPath, args, { cwd: folder, st
 function serve({ url }, response) {
   response.setHeader("Content-Type", url === "/" ? "text/html" : "text/javascript");
   response.end(url === "/" ? PAGE : readFileSync(join(folder, new URL(url, address).pathname)));
+}
+
+/** Returns React's development build as one ES module. npm has it only as CommonJS. */
+function reactModule() {
+  const files = { react: "react", scheduler: "scheduler", "react-dom": "react-dom", "react-dom/client": "react-dom-client" };
+  const modules = Object.entries(files).map(([name, file]) => {
+    const source = readFileSync(join(dirname(require.resolve(name)), `cjs/${file}.development.js`), "utf8");
+    return `((exports) => {\n${source}\n})(loaded["${name}"] = {});`;
+  });
+  return `const loaded = {}, require = (name) => loaded[name], process = { env: {} };
+${modules.join("\n")}
+export const React = loaded.react, { createRoot } = loaded["react-dom/client"], { flushSync } = loaded["react-dom"];
+export const { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore } = React;`;
 }
 
 withPage(async (page, refusals) => {
@@ -36,4 +49,8 @@ withPage(async (page, refusals) => {
   refusals.push(/^400 .*wallet\/Debit/, /^401 .*wallet\/Balance/, /127\.0\.0\.1:1\//);
   await page.goto(`http://127.0.0.1:${server.address().port}`);
   await page.evaluate(async (args) => (await import("/scenario.mjs")).run(...args), [address, token, "chromium"]);
+
+  writeFileSync(join(folder, "react.js"), reactModule());
+  copyFileSync(join(__dirname, "live.mjs"), join(folder, "live.mjs"));
+  await page.evaluate(async (args) => (await import("/live.mjs")).run(...args), [address, token]);
 });
