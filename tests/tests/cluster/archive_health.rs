@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tests::backups::{restore, run_cli};
-use tests::faults::Failing;
+use tests::cluster::{Cluster, Size};
 use tests::place::{self, TempDir};
 use tests::{Node, Setup, Verb, cli, wait};
 
@@ -62,30 +62,20 @@ async fn doctor(node: &Node, code: i32, text: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_backup_on_a_slow_and_busy_disk_is_the_base_of_the_archive() -> Result<()> {
-    let (store, (setup, slow_disk)) = (TempDir::new()?, Failing::slowing(setup()?, 1, 220_000)?);
-    let node = setup.start().await?;
-    slow_disk.arm()?;
-    let write = async |_| -> Result<()> {
-        loop {
-            node.caller().call("/v1/cache/Increment", &json!({"key": "busy", "value": 1})).await?.done()?;
-        }
-    };
-    let archive = async {
-        node.caller().call("/v1/_/SetSetting", &json!({"key": "backup.to", "value": store.path()})).await?.done()?;
-        wait::until("a range of restorable times", TIMEOUT, || async {
-            wait::pass(Duration::from_secs(1)).await;
-            let listed = cli::commons(["backup", "list", "--from", &store.path().to_string_lossy(), "-o", "json"])?;
-            Ok(listed.json().ok().filter(|listed| listed["ranges"][0].is_object()))
-        })
-        .await
-    };
-    let listed = tokio::select! {
-        biased;
-        listed = archive => listed?,
-        failed = futures::future::try_join_all((0..4).map(write)) => return failed.map(drop),
-    };
-    ensure!(fs::read_dir(store.path().join("manifests"))?.count() == 1, "a second backup was needed: {listed}");
+async fn a_new_leader_makes_no_second_backup_for_an_archive_that_has_just_got_its_first() -> Result<()> {
+    let (store, mut cluster) = (TempDir::new()?, Cluster::start(Size { nodes: 3, groups: 2 }, None).await?);
+    cluster.wait_until_idle(TIMEOUT).await?;
+    cluster.http(0).call("/v1/_/SetSetting", &json!({"key": "backup.to", "value": store.path()})).await?.done()?;
+    let has_backed_up = || async { Ok(cluster.nodes.iter().position(|node| node.stderr().contains("made a backup"))) };
+    let leader = wait::until("the first backup", TIMEOUT, has_backed_up).await?;
+    cluster.nodes[leader].stop().await?;
+
+    // The new leader's second point comes long after it could have begun a backup.
+    for _ in 0..2 {
+        credit(&cluster.nodes[(leader + 1) % 3], store.path()).await?;
+    }
+    let names: Vec<_> = fs::read_dir(store.path().join("manifests"))?.flatten().map(|it| it.file_name()).collect();
+    ensure!(names.len() == 1, "{names:?}");
     Ok(())
 }
 

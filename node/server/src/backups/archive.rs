@@ -30,9 +30,8 @@ pub static ARCHIVE_EVERY: Setting = Setting::duration(
 });
 
 const TICK: Duration = Duration::from_secs(1);
-/// How long a scheduled backup waits for the log archive to take its first restore point. On a slow disk, the archiver
-/// reaches its longest pause of writes only after seven seconds, and tries again eight seconds later.
-const BEGIN_WAIT: Duration = Duration::from_secs(20);
+/// How long a scheduled backup waits for the log archive to write its first restore point.
+const BEGIN_WAIT: Duration = Duration::from_secs(5);
 /// The shortest wait between the extra backups that are made to end a gap in the log archive. The wait doubles while
 /// gaps recur.
 const GAP_WAIT_MIN: Duration = Duration::from_secs(15);
@@ -59,8 +58,9 @@ pub(super) struct Archive {
 struct State {
     /// When this node saw that archiving is on.
     on_since_ns: Option<i64>,
-    /// When this node last completed a backup.
-    backed_up_ns: i64,
+    /// When this node last completed a backup or began to archive. An earlier report that the archive has no base may be
+    /// outdated, because this node or the former leader may have completed a backup since.
+    reports_from_ns: i64,
     /// The number of records of lost writes in the store.
     losses: u64,
     /// When this node last completed a backup to end a gap, and how long the next such backup must wait.
@@ -136,6 +136,7 @@ impl Archive {
                 let (settings, place) = (settings.clone(), place.clone());
                 Box::pin(async move { schedule::open(&settings, &place).await.map(Arc::from) })
             });
+            self.state().reports_from_ns = self.clock.now_ns();
             let archiver = Archiver::new(self.agent.clone(), every, open);
             tokio::select! {
                 biased;
@@ -177,7 +178,7 @@ impl Archive {
         self.state().losses
     }
 
-    /// Waits for the archive's first restore point, so that the next backup can serve as the base from which
+    /// Waits briefly for the archive's first restore point, so that the next backup can serve as the base from which
     /// the archived log is replayed.
     pub(super) async fn begun(&self, location: &str) {
         if self.target().is_some() {
@@ -190,13 +191,14 @@ impl Archive {
     pub(super) fn wants_backup(&self) -> bool {
         let state = self.state();
         let is_rested = state.gap_backup.is_none_or(|(at, wait)| at.elapsed() >= wait);
-        is_rested && self.agent.archive_report().no_base_ns.is_some_and(|seen_ns| seen_ns > state.backed_up_ns)
+        let has_no_base = self.agent.archive_report().no_base_ns.is_some_and(|seen_ns| seen_ns > state.reports_from_ns);
+        is_rested && has_no_base && self.begun.borrow().is_some()
     }
 
     /// Notes that the schedule has completed a backup.
     pub(super) fn backed_up(&self, for_gap: bool) {
         let mut state = self.state();
-        state.backed_up_ns = self.clock.now_ns();
+        state.reports_from_ns = self.clock.now_ns();
         if for_gap {
             let recent = state.gap_backup.filter(|(at, wait)| at.elapsed() < *wait + GAP_WAIT_MAX);
             let wait = recent.map_or(GAP_WAIT_MIN, |(_, wait)| GAP_WAIT_MAX.min(2 * wait));
