@@ -139,7 +139,7 @@ impl MemberState {
     }
 
     /// Returns the node's address if something arrived from it recently.
-    fn address_if_alive(&self, node: NodeId) -> Option<String> {
+    pub(super) fn address_if_alive(&self, node: NodeId) -> Option<String> {
         let heard = node == self.me() || self.network.heard(node).is_some_and(|silent| silent < ALIVE_WITHIN);
         self.current_meta().node(node).filter(|_| heard).map(|row| row.listen.clone())
     }

@@ -85,7 +85,13 @@ pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s:
         }
         Some(current_rotation) if current_rotation.phase != Phase::Closed => {
             let (from, to) = (current_rotation.from, current_rotation.to);
-            return Err(format!("the cluster is still changing its secret from {from} to {to}: try again later"));
+            let mut why = format!("the cluster is still changing its secret from {from} to {to}: try again later");
+            let is_in_window = current_rotation.phase == Phase::Use;
+            let lasted_s = if is_in_window { now_s.saturating_sub(current_rotation.since_s) } else { 0 };
+            if let minutes @ 1.. = current_rotation.window_s.saturating_sub(lasted_s) / 60 {
+                why += &format!(". Its --window lasts at least {} h {} min more", minutes / 60, minutes % 60);
+            }
+            return Err(why);
         }
         _ => {}
     }

@@ -183,7 +183,8 @@ fn read_token(path: &Path) -> Result<String, Failure> {
         Some(data) => secret_source::operator_token(data, None).map_err(|why| {
             let path = path.display();
             Failure::Usage(format!(
-                "--token-file {path}: cannot decrypt the token as `commons secret token` does: {why}"
+                "--token-file {path}: cannot decrypt the token. Set COMMONS_TOKEN to the output of `commons secret \
+                 token --data DIR`, which says: {why}"
             ))
         }),
         None => Ok(read("--token-file", path)?.trim().into()),

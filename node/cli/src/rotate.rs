@@ -1,5 +1,6 @@
 //! `commons secret rotate` asks a running cluster to change its secret, and reports the progress.
 
+use super::connect::ConnectArgs;
 use super::failure::Failure;
 use super::output;
 use bytes::Bytes;
@@ -9,10 +10,10 @@ use cluster::meta::{Meta, NodeRow};
 use cluster::transport::{self, Me};
 use cluster::trust::file::{self, Secrets};
 use cluster::trust::rotation::{Begin, Phase, Rotation};
-use cluster::trust::{Keyring, Secret};
-use node_server::bootstrap::formats;
+use cluster::trust::{KeyId, Keyring, Secret};
+use node_server::bootstrap::{address, formats};
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use wire::ids::NodeId;
 
@@ -23,17 +24,22 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// An unchanged progress message is repeated after this long.
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
-pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Path) -> Result<(), Failure> {
+pub async fn run(secrets: Secrets, target: &ConnectArgs, window: Duration, data: &Path) -> Result<(), Failure> {
     let (new, has_source) = (new_secret(&secrets)?, secrets.vault.is_some());
     let keyring = secrets.keyring().map_err(|why| Failure::Run(why.to_string()))?;
     let before = Keyring::new(keyring.current()).map_err(|why| Failure::Run(why.to_string()))?;
-    let mut cluster = Cluster { address, keyring };
-    let has_backups = cluster.ask(&MetaRequest::Get { newer_than: 0 }).await?.backups.last.is_some();
-    if has_backups && !has_source {
-        keep_for_backups(cluster.keyring.current(), data)?;
-    }
+    let (mut cluster, meta) = Cluster::reach(keyring, target, data).await?;
+    let has_backups = meta.backups.last.is_some();
+    // The copy is made first, because the nodes delete the old secret when the rotation ends.
+    let copy = (has_backups && !has_source).then(|| OldSecret::save(before.current(), data)).transpose()?;
     let begin = Begin::new(&cluster.keyring, &new, window);
-    let begun = cluster.ask(&MetaRequest::Rotate(begin)).await?;
+    let answer = cluster.try_ask(&MetaRequest::Rotate(begin)).await;
+    match (copy, &answer) {
+        (Some(copy), Ok(Err(_))) => copy.discard(),
+        (Some(copy), _) => copy.announce(),
+        (None, _) => {}
+    }
+    let begun = answer?.map_err(Failure::Run)?;
     if has_backups && has_source {
         output::remark(&format!(
             "warning: existing backups can be restored only with the old secret {}. Keep a copy for as long as you \
@@ -112,18 +118,37 @@ async fn until_refused(row: &NodeRow, old: &Keyring) {
     }
 }
 
-/// Saves the old secret, which the nodes delete when the rotation ends, and warns that backups need it.
-fn keep_for_backups(old: Secret, data: &Path) -> Result<(), Failure> {
-    let id = old.key_id();
-    let path = data.join(format!("secret-{id}"));
-    file::save(&path, &Secrets::new(old, Vec::new())).map_err(|why| Failure::Run(why.to_string()))?;
-    output::remark(&format!(
-        "warning: existing backups can be restored only with the old secret {id}, which is now saved in {}. Keep a copy \
-         elsewhere for as long as you keep them. Store the new secret too (commons secret show), confirm that with \
-         commons backup confirm --secret-file FILE, and make a new backup",
-        path.display()
-    ));
-    Ok(())
+/// A copy of the old secret in the data directory, which the existing backups need.
+struct OldSecret {
+    id: KeyId,
+    /// This command's own file. A refused command must not remove the copy of another whose rotation has begun.
+    draft: PathBuf,
+}
+
+impl OldSecret {
+    fn save(old: Secret, data: &Path) -> Result<OldSecret, Failure> {
+        let id = old.key_id();
+        let draft = data.join(format!("secret-{id}-{}", std::process::id()));
+        file::save(&draft, &Secrets::new(old, Vec::new())).map_err(|why| Failure::Run(why.to_string()))?;
+        Ok(OldSecret { id, draft })
+    }
+
+    fn announce(self) {
+        let path = self.draft.with_file_name(format!("secret-{}", self.id));
+        let path = if std::fs::rename(&self.draft, &path).is_ok() { path } else { self.draft };
+        output::remark(&format!(
+            "warning: existing backups can be restored only with the old secret {}, which is now saved in {}. Keep a copy \
+             elsewhere for as long as you keep them. Store the new secret too (commons secret show), confirm that with \
+             commons backup confirm --secret-file FILE, and make a new backup",
+            self.id,
+            path.display()
+        ));
+    }
+
+    fn discard(self) {
+        // A file that stays holds only the secret that is in the directory anyway.
+        let _ = std::fs::remove_file(self.draft);
+    }
 }
 
 /// Returns the final message as `Ok`, or a progress message as `Err`.
@@ -162,8 +187,28 @@ struct Cluster {
 }
 
 impl Cluster {
+    /// Returns the cluster and its metadata. If no node is named, it first tries the one that runs on `data`, whose
+    /// recorded address may be stale or valid only inside a container.
+    async fn reach(keyring: Keyring, target: &ConnectArgs, data: &Path) -> Result<(Cluster, Meta), Failure> {
+        let get = MetaRequest::Get { newer_than: 0 };
+        if let Some(local) = address::read(data).filter(|_| !target.is_known()) {
+            let mut cluster = Cluster { address: local.to_string(), keyring: keyring.clone() };
+            if let Ok(meta) = cluster.ask(&get).await {
+                return Ok((cluster, meta));
+            }
+        }
+        let mut cluster = Cluster { address: target.address()?, keyring };
+        let meta = cluster.ask(&get).await?;
+        Ok((cluster, meta))
+    }
+
     /// Sends a request to the meta group, follows redirects to its leader, and returns the cluster metadata.
     async fn ask(&mut self, ask: &MetaRequest) -> Result<Meta, Failure> {
+        self.try_ask(ask).await?.map_err(Failure::Run)
+    }
+
+    /// Like [`Cluster::ask`], but returns a refusal as the inner error. After an outer one, the outcome is unknown.
+    async fn try_ask(&mut self, ask: &MetaRequest) -> Result<Result<Meta, String>, Failure> {
         let body = wire::codec::encode(ask).map(Bytes::from).map_err(|why| Failure::Run(why.to_string()))?;
         let (mut address, mut last) = (self.address.clone(), "the meta group has no steady leader".to_string());
         for hop in 0..HOPS {
@@ -174,7 +219,7 @@ impl Cluster {
             let answer: MetaResponse = wire::codec::decode(&answer)
                 .map_err(|why| Failure::Run(format!("{address} sent an invalid reply: {why}")))?;
             match answer {
-                MetaResponse::Meta(Some(meta)) => return Ok(meta),
+                MetaResponse::Meta(Some(meta)) => return Ok(Ok(meta)),
                 MetaResponse::Elsewhere(Some((_, hint))) => {
                     address = hint;
                     // Only the first redirect is followed at once, because two nodes name each other during a handover.
@@ -182,7 +227,7 @@ impl Cluster {
                         continue;
                     }
                 }
-                MetaResponse::Refused(why) => return Err(Failure::Run(why)),
+                MetaResponse::Refused(why) => return Ok(Err(why)),
                 // A leader that is handing over takes no writes. Beginning the same rotation again changes nothing.
                 MetaResponse::NotYet(why) => last = why,
                 _ => {}

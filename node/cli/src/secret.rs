@@ -36,7 +36,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
         Secret::Rotate { node, window } => {
             let secrets = load(&node)?;
             let window = Duration::from_secs(u64::from(window) * 3600);
-            return on_runtime(rotate::run(secrets, target.address()?, window, &node.data));
+            return on_runtime(rotate::run(secrets, target, window, &node.data));
         }
         Secret::Set(node) => {
             let text = wire::text_file::read_from(std::io::stdin().take(STDIN_BYTES_MAX))

@@ -182,7 +182,7 @@ async fn a_source_is_refused_while_the_cluster_can_go_back_to_an_earlier_release
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rotation_is_refused_while_the_only_node_with_a_source_is_down() -> Result<()> {
+async fn the_only_source_is_checked_by_the_doctor_and_holds_a_rotation_back_while_its_node_is_down() -> Result<()> {
     let first = small()?.start().await?;
     let joining = || anyhow::Ok(small()?.arg("--join").arg(first.listen().to_string()));
     let mut setup = joining()?;
@@ -193,8 +193,18 @@ async fn a_rotation_is_refused_while_the_only_node_with_a_source_is_down() -> Re
     let tolerates = || async { Ok((first.status().await?["tolerates_failures"] == 1).then_some(())) };
     wait::until("a cluster that tolerates a failure", TIMEOUT, tolerates).await?;
 
+    let operator = format!("--token-file {}/token", first.data().display());
+    ensure!(!run(&format!("doctor {operator}"))?.out.contains("secret source"));
+    fs::remove_file(source(&with_source.setup))?;
+    ensure!(run(&format!("doctor {operator}"))?.out.contains("the secret source of n2 cannot be read"));
+
+    succeed(&format!("backup create --to {}/backups {operator}", first.setup.folder().display()))?;
     with_source.stop().await?;
-    refuse(&format!("secret rotate --data {} --node {}", first.data().display(), first.listen()), "n2 is down")
+    let refused = run(&format!("secret rotate --data {}", first.data().display()))?;
+    ensure!(refused.err.contains("n2 is down") && !refused.err.contains("is now saved"), "{refused:?}");
+    let is_copy = |entry: fs::DirEntry| entry.file_name().to_string_lossy().starts_with("secret-");
+    ensure!(!fs::read_dir(first.data())?.flatten().any(is_copy), "the refused rotation has left a copy of the secret");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

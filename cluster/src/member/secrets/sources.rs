@@ -1,6 +1,6 @@
-//! Refuses a rotation of the cluster secret until the secret source of every node lists the new secret (P19).
+//! Checks the nodes' secret sources. A rotation of the cluster secret is refused until each lists the new secret (P19).
 
-use crate::member::MemberState;
+use crate::member::{Member, MemberState};
 use crate::meta::Meta;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::trust::rotation::Begin;
@@ -16,6 +16,19 @@ enum Listing {
     Lists(Vec<KeyId>),
     /// The node did not answer, or could not be asked.
     Unknown,
+}
+
+impl Member {
+    /// Returns the running nodes whose source cannot be read, or lacks the cluster's secret.
+    pub async fn stale_secret_sources(&self) -> Vec<NodeId> {
+        let (inner, meta) = (&self.inner, self.inner.current_meta());
+        let Some(current) = inner.network.keyring().map(|keyring| keyring.current().key_id()) else { return vec![] };
+        let running = meta.secret_sources.iter().copied().filter(|node| inner.address_if_alive(*node).is_some());
+        let asked = running.map(|node| async move {
+            matches!(inner.listing_of(node).await, Listing::Lists(ids) if !ids.contains(&current)).then_some(node)
+        });
+        futures::future::join_all(asked).await.into_iter().flatten().collect()
+    }
 }
 
 impl MemberState {
@@ -58,17 +71,18 @@ impl MemberState {
     pub(super) async fn check_sources(&self, meta: &Meta, asked: &Begin) -> Result<(), String> {
         let can_ask = source::is_supported(meta.active);
         let listings = meta.nodes.iter().map(|row| async move {
-            let listing = match row.node {
-                node if node == self.me() => self.listed_secrets().map_or(Listing::NoSource, Listing::Lists),
-                node if can_ask => self.listing_of(node).await,
-                _ => Listing::Unknown,
-            };
-            (row.node, listing)
+            (
+                row.node,
+                if can_ask || row.node == self.me() { self.listing_of(row.node).await } else { Listing::Unknown },
+            )
         });
         check(&futures::future::join_all(listings).await, &meta.secret_sources, asked.from, asked.to)
     }
 
     async fn listing_of(&self, node: NodeId) -> Listing {
+        if node == self.me() {
+            return self.listed_secrets().map_or(Listing::NoSource, Listing::Lists);
+        }
         let Ok(body) = wire::codec::encode(&MetaRequest::SecretSource) else { return Listing::Unknown };
         match self.call(node, &body.into()).await {
             Ok(MetaResponse::SecretSource(listed)) => listed.map_or(Listing::NoSource, Listing::Lists),

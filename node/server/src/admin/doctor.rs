@@ -213,6 +213,16 @@ fn rotating(seen: &Overview) -> Vec<Finding> {
     }
 }
 
+pub(super) fn stale_secret_source(node: NodeId) -> Finding {
+    finding(
+        WARNING,
+        format!(
+            "the secret source of {node} cannot be read or lacks the cluster's secret, so the node may not start again"
+        ),
+        "put the cluster's secret in that file; `commons secret show` prints it on a node whose source is correct",
+    )
+}
+
 fn idle(seen: &Overview) -> Vec<Finding> {
     let drained = seen.meta.duties.iter().filter(|(_, duty)| **duty == DesiredState::Drain).map(|(node, _)| *node);
     let holds = |node: NodeId| seen.meta.topology.placed.iter().any(|placed| placed.node == node);
