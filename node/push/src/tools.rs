@@ -8,6 +8,7 @@ use crate::model::project::Script;
 use crate::model::spec::Spec;
 use node_server::ingress::Catalogue;
 use sdk::Service;
+use sdk::describe::{Field, field};
 use service_support_guest::engine::SharedEngine;
 use std::path::Path;
 use std::sync::OnceLock;
@@ -39,13 +40,13 @@ pub enum Imports {
 /// A toolchain, with what is derived from its services on first use.
 pub struct Tools {
     pub(crate) chain: &'static dyn Toolchain,
-    described: OnceLock<Vec<sdk::describe::Described>>,
+    request_fields: [OnceLock<Vec<Field>>; Kind::ALL.len()],
     catalogue: OnceLock<Catalogue>,
 }
 
 impl Tools {
     pub const fn new(chain: &'static dyn Toolchain) -> Tools {
-        Tools { chain, described: OnceLock::new(), catalogue: OnceLock::new() }
+        Tools { chain, request_fields: [const { OnceLock::new() }; Kind::ALL.len()], catalogue: OnceLock::new() }
     }
 
     /// Returns the keys that an entry may have. An empty list allows any key.
@@ -72,14 +73,15 @@ impl Tools {
         Spec::new(kind, keys.iter().filter_map(|key| reply.remove_entry(key)).collect())
     }
 
-    fn request_fields(&self, kind: Kind) -> &[sdk::describe::Field] {
-        let described = self.described.get_or_init(|| {
-            let is_used = |service: &&Service| Kind::ALL.iter().any(|kind| kind.service() == service.name());
-            sdk::describe::describe(&Vec::from_iter(self.chain.services().iter().filter(is_used).cloned()))
-        });
-        let (service, name) = kind.endpoints()[0].split_once('.').unwrap_or_default();
-        let mut endpoints = described.iter().filter(|one| one.name == service).flat_map(|one| &one.endpoints);
-        endpoints.find(|one| one.name == name).map_or(&[], |one| &one.fields)
+    /// Returns the fields of the newest version of the request that sets an entry.
+    fn request_fields(&self, kind: Kind) -> &[Field] {
+        self.request_fields[kind as usize].get_or_init(|| {
+            let (service, name) = kind.endpoints()[0].split_once('.').unwrap_or_default();
+            let endpoints =
+                self.chain.services().iter().filter(|one| one.name() == service).flat_map(Service::endpoints);
+            let newest = endpoints.filter(|one| one.public_name() == name).last();
+            newest.map(|endpoint| field::of(&(endpoint.request)())).unwrap_or_default()
+        })
     }
 
     /// Refuses unless the scopes `wanted` exist, and the scopes `held` allow them.
