@@ -155,7 +155,7 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
     for (index, service) in services::all().into_iter().enumerate() {
         // Restart the nodes regularly. A node polls each account for minutes after its last call, and with thousands of
         // intruder accounts that would take most of the test's time.
-        if index % 15 == 14 {
+        if index % 5 == 4 {
             for node in [&mut shared, &mut control] {
                 node.stop().await?;
                 node.restart().await?;

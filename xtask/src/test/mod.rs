@@ -97,7 +97,8 @@ const STEPS: &[Step] = &[
 
 /// The steps that run one after another in parallel with the step `ci-tests`, if the step `build` has built their
 /// programs. Alone, each would leave a processor idle.
-const BESIDE_TESTS: [&str; 6] = ["changed-apis", "doc-tests", "released", "chaos", "life", "simulator"];
+const BESIDE_TESTS: [&str; 8] =
+    ["scripts", "licences", "changed-apis", "doc-tests", "released", "chaos", "life", "simulator"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
