@@ -17,6 +17,7 @@ const TURN = { effects: 256, chars: 128 << 10, ms: 1000 };
 const CHARS_MAX = { state: 256 << 10, outcome: 512 << 10 };
 const REFUSAL_STATUSES = [400, 403, 404, 409, 422];
 const DETAIL_CHARS_MAX = 1000;
+const ACTOR_EXTRAS_WARNING = "an actor's refusal carries no retryAfterMs or data. Return them, and let the endpoint refuse";
 const LIST_MAX = 1000;
 
 /** @typedef {{ id: string, method: string, args: unknown, user: object | null, sender: string }} Message */
@@ -48,16 +49,23 @@ function scopeOf(actor) {
 /** @param {string} what */
 const afterClear = (what) => new Error(`${what} after this.clear(), which deletes it when the method ends. Do that in a later message`);
 
+/**
+ * The options of each refusal that only an endpoint passes on. They are not fields, because a subclass may use those names.
+ * @type {WeakMap<Refusal, { retryAfterMs?: number, data?: object }>}
+ */
+export const refusalExtras = new WeakMap();
+
 /** An error that rejects a message. The caller gets it as a 4xx error with this reason. */
 export class Refusal extends Error {
   name = "Refusal";
 
-  /** @param {string} reason @param {string} [detail] @param {{ status?: number }} [options] */
-  constructor(reason = "refused", detail = reason, { status = 400 } = {}) {
+  /** @param {string} reason @param {string} [detail] @param {{ status?: number, retryAfterMs?: number, data?: object }} [options] */
+  constructor(reason = "refused", detail = reason, { status = 400, retryAfterMs, data } = {}) {
     super(detail);
     if (!REFUSAL_STATUSES.includes(status)) throw new RangeError(`a refusal's status is one of ${REFUSAL_STATUSES}`);
     this.reason = /^[a-z][a-z0-9_]{0,63}$/.test(reason) ? String(reason) : "refused";
     this.status = status;
+    if (retryAfterMs !== undefined || data !== undefined) refusalExtras.set(this, { retryAfterMs, data });
   }
 }
 
@@ -372,7 +380,10 @@ async function handle(Class, scope, stored, from) {
 function problemOf(error) {
   /** @param {string} detail */
   const cut = (detail) => detail.slice(0, DETAIL_CHARS_MAX).replace(/\p{Surrogate}/gu, "\ufffd");
-  if (error instanceof Refusal) return { code: error.status, reason: error.reason, detail: cut(error.message) };
+  if (error instanceof Refusal) {
+    if (refusalExtras.has(error)) host("log", '"warn"', ACTOR_EXTRAS_WARNING);
+    return { code: error.status, reason: error.reason, detail: cut(error.message) };
+  }
   if (error instanceof LimitError) return { code: 500, reason: "limit_exceeded", detail: error.message };
   return { code: 500, reason: "actor_failed", detail: cut(host("map_trace", "", cut(describe(error)))) };
 }

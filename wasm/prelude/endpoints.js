@@ -1,13 +1,14 @@
 // Passes a call of a package's endpoint to the export of the same name. The `package` service validates both sides.
 
-import { Refusal } from "./actor.js";
-import { wellFormed } from "./encoding.js";
+import { Refusal, refusalExtras } from "./actor.js";
+import { encode, wellFormed } from "./encoding.js";
 import { Response, newResponse } from "./fetch.js";
 import { host } from "./host.js";
-import { jsonOf } from "./network.js";
+import { actorRefusals, jsonOf } from "./network.js";
 
 export const ENDPOINTS_ENTRYPOINT = "commons:endpoints";
 const DETAIL_CHARS_MAX = 1000;
+const DATA_BYTES_MAX = 4096;
 
 /** Fails a deploy unless every endpoint has a handler. @param {any} exports @param {string} names */
 export function checkEndpoints(exports, names = "") {
@@ -28,9 +29,32 @@ export async function answerEndpoint(exports, body) {
       throw new TypeError(`${name} must return a plain object, but returned a ${reply.constructor.name}`);
     }
     return newResponse(jsonOf(reply), {});
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    const detail = wellFormed(error.message.slice(0, DETAIL_CHARS_MAX));
-    return newResponse(JSON.stringify([error.reason, detail]), { status: 400 });
+  } catch (/** @type {any} */ error) {
+    if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
+    if (actorRefusals.has(error)) return refuse(error.reason, error.detail);
+    throw error;
+  }
+}
+
+/**
+ * A bad option does not fail the call, because the refusal matters more than its options.
+ * @param {string} reason @param {string} detail @param {{ retryAfterMs?: number, data?: object }} [extras]
+ */
+function refuse(reason, detail, { retryAfterMs, data } = {}) {
+  /** @param {string} why */
+  const leaveOut = (why) => void host("log", '"warn"', `an option of the refusal ${reason} is left out: ${why}`);
+  if (retryAfterMs !== undefined && !Number.isFinite(retryAfterMs)) retryAfterMs = leaveOut("retryAfterMs must be a number");
+  if (data !== undefined && !isSmallObject(data)) data = leaveOut(`data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`);
+  return newResponse(jsonOf([reason, wellFormed(detail.slice(0, DETAIL_CHARS_MAX)), { retryAfterMs, data }]), { status: 400 });
+}
+
+/** @param {unknown} value */
+function isSmallObject(value) {
+  try {
+    const json = jsonOf(value);
+    // JSON escapes a lone surrogate, which the node could not read.
+    return json[0] === "{" && encode(json).byteLength <= DATA_BYTES_MAX && !/\\ud[89a-f]/.test(json.replaceAll("\\\\", ""));
+  } catch {
+    return false;
   }
 }

@@ -10,7 +10,7 @@ export const replaceHost = (replacement) => void (host = replacement);
 /** The host allows this many calls in flight. */
 const IN_FLIGHT_MAX = 8;
 
-/** @typedef {{ id: string, code: number, detail: string, reason: string, outcome: string, failed_at?: object }} HostError */
+/** @typedef {{ id: string, code: number, detail: string, reason: string, outcome: string, source?: string, failed_at?: object }} HostError */
 /**
  * @typedef {object} Reply The reply to a call of the catalogue has only `body` or `error`.
  * @property {number} status

@@ -193,13 +193,22 @@ function parseReply(service, endpoint, reply) {
   return parsed;
 }
 
+/**
+ * The errors with which the account's own actors have refused calls.
+ * @type {WeakSet<object>}
+ */
+export const actorRefusals = new WeakSet();
+
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {
   const failure = failureOf(service, endpoint);
   const json = jsonOf(keepUndefined(service, endpoint, body, edition));
   const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
-  if (reply.error) throw failure(reply.error);
-  return parseReply(service, endpoint, reply);
+  if (!reply.error) return parseReply(service, endpoint, reply);
+  const error = failure(reply.error);
+  const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
+  if (isRefusal && service === "actor" && error.id === "actor.call") actorRefusals.add(error);
+  throw error;
 }
 
 /**

@@ -6,6 +6,7 @@
 
 use crate::{Error, released_text};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// The part of a request at which a call failed. The caller sees it, so it must not reveal whether a record exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +27,9 @@ pub struct FailedAt {
     /// The fields of a record that do not fit its schema.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<BadField>,
+    /// The object that an endpoint's code has added to its refusal. Callers see it beside `failed_at`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<Value>,
 }
 
 /// One way in which a field does not fit its schema.
@@ -56,6 +60,16 @@ impl FailedAt {
     pub fn detach(mut error: Error) -> (Error, FailedAt) {
         let failed_at = released_text::take(&mut error).unwrap_or_default();
         (error, failed_at)
+    }
+
+    /// Adds the fields `failed_at` and `data` to the JSON of an error, unless they are empty.
+    pub fn add_to(mut self, error: &mut Value) {
+        if let Some(data) = self.data.take() {
+            error["data"] = data;
+        }
+        if self != FailedAt::default() {
+            error["failed_at"] = serde_json::json!(self);
+        }
     }
 
     /// Returns the error without its attachment.

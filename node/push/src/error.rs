@@ -101,7 +101,10 @@ pub enum Problem {
         current: String,
     },
     Ungranted(Vec<String>),
-    BreaksCallers(Vec<String>),
+    BreaksCallers {
+        name: String,
+        changes: Vec<String>,
+    },
     /// The migration conflicts with those that the account has run or begun.
     MigrationConflict(String),
     /// The migration runs only with `--rerun`.
@@ -154,9 +157,9 @@ impl fmt::Display for Problem {
                  renamed.{current} = {field:?}. To use the name for another field, first push without it"
             ),
             Problem::Ungranted(needs) => write!(out, "grants: the package also needs {}", needs.join(", ")),
-            Problem::BreaksCallers(changes) => write!(
+            Problem::BreaksCallers { name, changes } => write!(
                 out,
-                "the new interface can break its callers: {}. To accept that, pass --breaking",
+                "the new interface can break its callers: {}. To accept that, pass --breaking={name}",
                 changes.join("; ")
             ),
             Problem::FieldDropped { table, field } => {

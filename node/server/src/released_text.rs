@@ -29,7 +29,7 @@ pub(crate) fn failed_at(service: &str, error: &Error) -> FailedAt {
     };
     let status = error.detail.strip_prefix(FAILED_WITH_STATUS).filter(|_| service == "function");
     let status = status.and_then(|rest| rest.get(..3)?.parse().ok());
-    FailedAt { write: write.map(|(at, _)| at), check: check.map(|(at, _)| at), rule, status, fields: vec![] }
+    FailedAt { write: write.map(|(at, _)| at), check: check.map(|(at, _)| at), rule, status, ..FailedAt::default() }
 }
 
 fn file_rule(message: &str) -> Option<&str> {

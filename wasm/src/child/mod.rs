@@ -34,12 +34,10 @@ fn engine() -> Result<Engine> {
     Engine::new(&config)
 }
 
-/// Returns the error of a host call as the guest sees it, with `failed_at` as a field.
+/// Returns the error of a host call as the guest sees it, with `failed_at` and `data` as fields.
 fn error_json(error: wire::Error) -> serde_json::Value {
     let (error, failed_at) = FailedAt::detach(error);
     let mut json = serde_json::json!(error);
-    if failed_at != FailedAt::default() {
-        json["failed_at"] = serde_json::json!(failed_at);
-    }
+    failed_at.add_to(&mut json);
     json
 }

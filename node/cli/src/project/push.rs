@@ -9,6 +9,7 @@ use clap::Args;
 use node_push::commands::account::Account;
 use node_push::commands::push::{PushFlags, WaitingEvents};
 use node_push::model::file::File;
+use node_push::model::package::ANY_INSTALLATION;
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -28,9 +29,9 @@ pub struct Push {
     /// Remove what this project pushed earlier but no longer lists; records, files and events are kept
     #[arg(long)]
     prune: bool,
-    /// Accept a package whose new interface can break its callers
-    #[arg(long)]
-    breaking: bool,
+    /// Accept a new interface that can break the callers of this installation, or of any; may be repeated
+    #[arg(long, value_name = "NAME", num_args = 0..=1, require_equals = true, default_missing_value = ANY_INSTALLATION)]
+    breaking: Vec<String>,
     /// Run an unfinished or earlier migration again, even though some of its writes may then happen twice
     ///
     /// It also repeats the conversions that the restore of a database has undone.
@@ -79,9 +80,10 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
 fn push(account: &Account, file: &File, asked: &Push, format: Format) -> Result<()> {
     let me = account.identity()?;
     build::run(file, if asked.watch { build::Apps::Missing } else { build::Apps::All })?;
-    let Push { dry_run, watch, prune, breaking, rerun, force, .. } = *asked;
+    let Push { dry_run, watch, prune, rerun, force, .. } = *asked;
+    let (breaking, urls) = (asked.breaking.clone(), asked.urls.clone());
     let waiting_events = asked.waiting_events.as_deref().map(parse_waiting_events);
-    let flags = PushFlags { dry_run, watch, prune, breaking, rerun, force, waiting_events, urls: asked.urls.clone() };
+    let flags = PushFlags { dry_run, watch, prune, breaking, rerun, force, waiting_events, urls };
     Ok(account.push(&me, file, &flags, &Terminal(format))?)
 }
 

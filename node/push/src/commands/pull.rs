@@ -13,6 +13,7 @@ use crate::model::archive::Files;
 use crate::model::edition::{self, Policy};
 use crate::model::file::{self, dotted};
 use crate::model::kind::Kind;
+use crate::model::live::WORKER;
 use crate::model::notes::Note;
 use crate::model::package::PACKAGE_KEYS;
 use crate::model::spec::{Code, Spec};
@@ -179,7 +180,8 @@ fn add_script(entry: &mut Entry, code: &mut Code, files: &mut Files) {
     if *code.entrypoint == entry.name[0] {
         code.entrypoint.unset();
     }
-    let file = format!("{}.{}", entry.path.join("/"), *code.runtime.unset());
+    let runtime = code.runtime.unset();
+    let file = format!("{}.{}", entry.path.join("/"), if *runtime == WORKER { "js" } else { runtime.as_str() });
     code.file.set(file.clone());
     code.rest.put_first("file");
     match code.source.unset().nonzero() {

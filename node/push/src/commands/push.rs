@@ -31,7 +31,8 @@ pub struct PushFlags {
     pub dry_run: bool,
     pub watch: bool,
     pub prune: bool,
-    pub breaking: bool,
+    /// The installations whose callers may be broken.
+    pub breaking: Vec<String>,
     pub rerun: bool,
     pub force: bool,
     pub waiting_events: Option<WaitingEvents>,
@@ -106,7 +107,7 @@ impl Pusher<'_> {
             account: self.me.account.clone(),
             scopes: self.me.scopes.clone(),
             prune: self.asked.prune,
-            breaking: self.asked.breaking,
+            breaking: self.asked.breaking.clone(),
             rerun: self.asked.rerun,
             force: self.asked.force,
             discards_waiting_events: self.asked.waiting_events == Some(WaitingEvents::Discard),
@@ -152,7 +153,8 @@ impl Pusher<'_> {
     /// Refuses a plan with objections or risks, unless they are overridden.
     fn review(&self, plan: &Plan) -> Result<()> {
         let Pusher { api, asked, report, .. } = *self;
-        let risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
+        let mut risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
+        risks.extend(review::removed_fields::risks(api, report, plan));
         // One flag overrides all objections, so a refusal must list them all.
         let objections = plan.objections.iter().chain(&risks);
         if !asked.force && (!plan.objections.is_empty() || (!risks.is_empty() && !asked.dry_run)) {

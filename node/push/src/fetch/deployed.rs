@@ -5,15 +5,13 @@ use crate::api::code::{self, DescribedCode, ListRuns, RunStatus};
 use crate::api::endpoint::{Both, Nothing};
 use crate::error::Result;
 use crate::model::kind::{Kind, Name, TRIAL_PREFIX};
-use crate::model::live::{DeploymentStatus, Live, Version};
+use crate::model::live::{DeploymentStatus, Live, Version, WORKER};
 use crate::model::spec::Domains;
 use crate::model::{edition, migration};
 use service_support_guest::engine::Language;
 use std::time::Duration;
 
 pub const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
-/// The runtime of a class of Rust workers. Such a class deploys itself, so it is not part of a project.
-const WORKER: &str = "worker";
 
 /// Returns the names of the code that can be part of a project.
 pub fn names(api: &Reader, kind: Kind) -> Result<Vec<String>> {
@@ -74,6 +72,7 @@ fn extension(runtime: &str) -> &'static str {
     match service_support_guest::settings::language(runtime) {
         Some(Language::JavaScript) => "js",
         Some(Language::TypeScript) => "ts",
+        _ if runtime == WORKER => WORKER,
         _ => "wasm",
     }
 }

@@ -1,6 +1,7 @@
 //! What an edition means for a push. Only [`Policy::of`] decides that, and all other code asks for a rule by name.
 
 use super::database::Database;
+use super::file::File;
 use super::spec::{Code, Spec};
 use crate::document::Field;
 use wire::Edition;
@@ -39,6 +40,8 @@ pub struct Policy {
     pub refuses_cancelled_conversions: bool,
     /// A migration that a database has recorded counts as finished, even without its note.
     pub trusts_recorded_migrations: bool,
+    /// The upgrade of a package needs `--force` if its new code may not find a field that records hold.
+    pub guards_fields_of_packages: bool,
 }
 
 impl Policy {
@@ -60,6 +63,7 @@ impl Policy {
             scripts_need_versions: since_2027,
             refuses_cancelled_conversions: since_2027,
             trusts_recorded_migrations: since_2027,
+            guards_fields_of_packages: since_2027,
         }
     }
 }
@@ -90,6 +94,12 @@ impl Spec {
     /// Returns the edition of a database or of code.
     pub(crate) fn edition(&self) -> Edition {
         (*self.database().edition).max(*self.code().edition)
+    }
+}
+
+impl File {
+    pub fn policy(&self) -> Policy {
+        Policy::of(*self.root.edition)
     }
 }
 

@@ -9,6 +9,9 @@ use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 
+/// The runtime of a class of actors that workers run. Such a class deploys itself.
+pub const WORKER: &str = "worker";
+
 #[derive(Clone, Debug, Default)]
 pub struct Live {
     /// The keys that the service returns, including those that have their default.

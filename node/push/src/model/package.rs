@@ -14,6 +14,8 @@ use service_support_guest::settings::SECRET_PREFIX;
 pub const PROJECT: &str = "package";
 /// The start of the keys under which an installation has copies of its host's secrets.
 pub const COPY_PREFIX: &str = "commons-host/";
+/// Stands for every installation in a list of names.
+pub const ANY_INSTALLATION: &str = "*";
 /// The top-level keys that a package's file may have.
 pub(crate) const PACKAGE_KEYS: [&str; 13] = [
     "name",

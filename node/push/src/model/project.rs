@@ -77,7 +77,8 @@ pub(crate) struct Options {
     /// The scopes of the token that pushes.
     pub scopes: Vec<String>,
     pub prune: bool,
-    pub breaking: bool,
+    /// The installations whose callers may be broken.
+    pub breaking: Vec<String>,
     pub rerun: bool,
     pub force: bool,
     /// Whether returning triggers start without the events that have waited for them.

@@ -4,6 +4,7 @@ use super::planner::{Planner, Resolved};
 use super::{kinds, unlisted};
 use crate::document::{Document, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
+use crate::model::live::WORKER;
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
 use crate::model::spec::Spec;
@@ -71,6 +72,12 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
     let problem = entry.live.as_ref().and_then(|live| live.problem.clone());
     let is_as_pushed =
         entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest()) && entry.note.inputs == step.inputs;
+    if entry.live.as_ref().is_some_and(|live| live.deployment.runtime == WORKER) {
+        if entry.note.inputs == step.inputs && !planner.options.force {
+            return Ok(());
+        }
+        entry.warnings.push("workers run this class, but the script replaces them until they are restarted".into());
+    }
     // These two keys are not in the digest, which therefore tells whether anything else has changed.
     if let Spec::Code(code) = &mut entry.spec {
         code.edition = edition::key(planner.plan.edition);

@@ -6,7 +6,7 @@ use crate::model::diff;
 use crate::model::file::{Mistake, dotted};
 use crate::model::migration::{MigrationCode, Pending};
 use crate::model::notes::Declared;
-use crate::model::package::host_secrets;
+use crate::model::package::{ANY_INSTALLATION, host_secrets};
 use crate::model::project::{Installable, Project};
 use crate::model::secrets::Secrets;
 use crate::model::snapshot::{Compatibility, Inside};
@@ -46,8 +46,9 @@ pub(super) fn compare(
         step.details = live.problem.clone().map_or(changes, |problem| vec![problem]);
     }
     let Compatibility { breaking_changes, warnings } = host.account.compatibility.get(&entry.name[0])?;
-    if !breaking_changes.is_empty() && !host.options.breaking {
-        return refused(Problem::BreaksCallers(breaking_changes.clone()));
+    let may_break = host.options.breaking.iter().any(|name| *name == entry.name[0] || name == ANY_INSTALLATION);
+    if !breaking_changes.is_empty() && !may_break {
+        return refused(Problem::BreaksCallers { name: entry.name[0].clone(), changes: breaking_changes.clone() });
     }
     entry.warnings.extend_from_slice(warnings);
     entry.warnings.extend(breaking_changes.iter().map(|change| format!("this can break callers: {change}")));

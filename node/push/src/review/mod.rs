@@ -7,6 +7,7 @@ mod drops;
 mod outdated;
 pub mod pinned;
 pub mod push;
+pub mod removed_fields;
 pub mod rollback;
 mod survey;
 mod waiting;

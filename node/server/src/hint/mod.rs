@@ -93,12 +93,17 @@ pub fn hint(error: &Error, token: Option<&str>) -> Option<&'static str> {
 }
 
 pub(crate) fn for_credential(error: &Error, credential: Credential) -> Option<&'static str> {
-    if error.is(&reasons::UNAUTHORIZED) {
-        return Some(credential.hint());
-    }
     let service = error.id.split('.').next().unwrap_or_default();
     let of_service =
         OF_SERVICES.read().unwrap_or_else(PoisonError::into_inner).get(&(service, &*error.reason)).copied();
+    // The code of packages and actors chooses its own reasons, which may be spelt like those of the cluster.
+    let runs_users_code = wire::installation::is_name(service) || error.id == "actor.call";
+    if runs_users_code && error.is_refusal() && error.code < 500 {
+        return of_service;
+    }
+    if error.is(&reasons::UNAUTHORIZED) {
+        return Some(credential.hint());
+    }
     let general = || table::GENERAL.iter().find(|(reason, _)| *reason == error.reason).map(|(_, hint)| *hint);
     let unknown = || (error.outcome == Outcome::Unknown).then_some(table::OUTCOME_UNKNOWN);
     of_service.or_else(general).or_else(unknown)

@@ -37,6 +37,16 @@ fn a_service_hint_applies_only_to_errors_of_that_service() {
 }
 
 #[test]
+fn a_reason_that_users_code_has_chosen_gets_no_hint_about_the_cluster() {
+    for reason in [Reason::too_many("rate_limited"), reasons::UNAUTHORIZED] {
+        for id in ["api-limits.limit", "actor.call"] {
+            assert_eq!(hint(&reason.because("no").at(id), None), None, "{id}");
+            assert!(hint(&reason.refuse("no").at(id), None).is_some(), "{id}");
+        }
+    }
+}
+
+#[test]
 fn hints_name_reasons_and_endpoints_that_exist() {
     let services = services::all();
     let declared =

@@ -16,6 +16,7 @@ use std::sync::{Arc, LazyLock};
 use wire::coerce::Coercer;
 use wire::endpoint::{TextCodec, decode, encode};
 use wire::error::reasons;
+use wire::unknown::Strictness;
 use wire::{Endpoint, Error};
 
 /// One endpoint of an installation, as one caller calls it.
@@ -68,22 +69,25 @@ impl Declared {
         }
     }
 
-    /// Refuses a field that the schema does not name, unless the schema provides for other fields.
-    pub(super) fn check_strictly(&self, request: &Value) -> Result<(), Error> {
+    /// Returns the fields that the schema neither names nor provides for, or refuses them in strict mode. The handler
+    /// still gets them, because released packages may read fields that they do not declare.
+    pub(super) fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
         let outline = self.outline();
-        let Some(unknown) = described::unknown_fields(&outline, request).into_iter().next() else { return Ok(()) };
+        let all = described::unknown_fields(outline, request);
+        let Some(unknown) = all.first().filter(|_| strictness == Strictness::Strict) else { return Ok(all) };
         let names = outline["properties"].as_object().into_iter().flat_map(Map::keys);
-        let hint = did_you_mean(&unknown, names.map(String::as_str));
+        let hint = did_you_mean(unknown, names.map(String::as_str));
         let detail = format!("unknown field `{unknown}`: strict mode refuses every unknown field{hint}");
         Err(reasons::UNKNOWN_FIELD.refuse(detail))
     }
 
     /// Gives the values of a query or a form, which are all text, their declared types.
     pub(super) fn parse_fields(&self, fields: Value) -> Value {
-        described::typed(&self.outline(), fields)
+        described::typed(self.outline(), fields)
     }
 
-    fn outline(&self) -> Value {
-        described::outline(&described::object(&self.declaration().request))
+    fn outline(&self) -> &Value {
+        let outline = || described::outline(&described::object(&self.declaration().request));
+        self.installed.outlines[&self.name].get_or_init(outline)
     }
 }

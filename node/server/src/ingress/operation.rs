@@ -116,10 +116,9 @@ impl Operation {
     pub fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
         match &self.requests {
             Requests::BuiltIn(versions) => versions.unknown_fields(request, strictness),
-            Requests::Package(declared) if strictness == Strictness::Strict => {
-                declared.check_strictly(request).map(|()| vec![]).map_err(|error| error.at(&self.released.id))
+            Requests::Package(declared) => {
+                declared.unknown_fields(request, strictness).map_err(|error| error.at(&self.released.id))
             }
-            Requests::Package(_) => Ok(vec![]),
         }
     }
 

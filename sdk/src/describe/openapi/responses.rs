@@ -199,6 +199,10 @@ pub fn error_schema() -> Value {
                 "type": "object",
                 "description": "The part of the request that was refused: the index of a `write` or a `check`, a `rule`, and the bad `fields` of a record. Not every error has it.",
             },
+            "data": {
+                "type": "object",
+                "description": "The object that the endpoint of a package has added to its refusal. Not every error has it.",
+            },
             "hint": text("Advice for people on how to fix the error. Not every error has it, and its text may change."),
         },
         "required": ["id", "code", "detail", "status", "reason", "outcome", "source", "retry_after_ms"],

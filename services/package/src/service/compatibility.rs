@@ -1,6 +1,8 @@
 //! Compares two interfaces. New endpoints, errors, reply fields and optional request fields are compatible, and so is a
-//! change of documentation. Every other change counts as breaking, even if it only accepts more.
+//! change of documentation. A request may also widen its types, values and bounds, and a reply may narrow them. Every
+//! other change counts as breaking.
 
+use super::nulls::admits_null;
 use crate::api::{Declaration, Interface};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +10,19 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The keywords that do not affect validation. Definitions are compared where they are used.
 const IGNORED: [&str; 9] =
     ["$comment", "$defs", "$id", "$schema", "definitions", "deprecated", "description", "examples", "title"];
+
+const LOWER_BOUNDS: [&str; 5] = ["exclusiveMinimum", "minItems", "minLength", "minProperties", "minimum"];
+const UPPER_BOUNDS: [&str; 5] = ["exclusiveMaximum", "maxItems", "maxLength", "maxProperties", "maximum"];
+
+/// Which changes a subschema may have, from the fewest to the most.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Leeway {
+    /// It is a condition, in which a new property is no new field.
+    None,
+    /// It is a choice of `oneOf`, which may match together with another if it admits more.
+    NewFields,
+    NewFieldsAndValues,
+}
 
 /// Describes each breaking change. The schemas must have been checked, which rules out cycles of references.
 pub fn breaking_changes(old: &Interface, new: &Interface) -> Vec<String> {
@@ -33,7 +48,7 @@ fn compare_endpoint(name: &str, old: &Declaration, new: &Declaration) -> Vec<Str
     for (side, old, new) in [("request", &old.request, &new.request), ("response", &old.response, &new.response)] {
         let (old, new) = (Value::Object(old.0.clone()), Value::Object(new.0.clone()));
         let mut schemas = Schemas { old: &old, new: &new, is_reply: side == "response", changes: &mut changes };
-        schemas.compare(&format!("{name}.{side}"), &old, &new, true);
+        schemas.compare(&format!("{name}.{side}"), &old, &new, Leeway::NewFieldsAndValues);
     }
     changes
 }
@@ -47,14 +62,13 @@ struct Schemas<'a> {
 }
 
 impl<'a> Schemas<'a> {
-    /// Compares two subschemas. `may_grow` is false in conditions, where a new property is no new field.
-    fn compare(&mut self, place: &str, old: &'a Value, new: &'a Value, may_grow: bool) {
+    fn compare(&mut self, place: &str, old: &'a Value, new: &'a Value, leeway: Leeway) {
         if !old.is_object() || !new.is_object() {
             return self.changes.extend((old != new).then(|| format!("{place} changes")));
         }
         let is_root = std::ptr::eq(old, self.old);
         let (old, new) = (keywords(self.old, old), keywords(self.new, new));
-        self.compare_fields(place, &old, &new, may_grow);
+        self.compare_fields(place, &old, &new, leeway);
         for keyword in old.keys().chain(new.keys()).copied().collect::<BTreeSet<_>>() {
             let (old, new, inner) =
                 (old.get(keyword).copied(), new.get(keyword).copied(), format!("{place}.{keyword}"));
@@ -63,18 +77,20 @@ impl<'a> Schemas<'a> {
                 // A request or a reply is an object in any case.
                 ("type", ..) if is_root => {}
                 ("type" | "enum", Some(_), Some(_)) if old == new || members(old) == members(new) => {}
+                _ if leeway == Leeway::NewFieldsAndValues && self.is_safe_change(keyword, old, new) => {}
                 ("$ref" | "items" | "additionalProperties", Some(old), Some(new)) => {
-                    self.compare(&inner, old, new, may_grow);
+                    self.compare(&inner, old, new, leeway);
                 }
                 ("not" | "if" | "then" | "else" | "contains" | "propertyNames", Some(old), Some(new))
                 | ("unevaluatedItems" | "unevaluatedProperties", Some(old), Some(new)) => {
-                    self.compare(&inner, old, new, false);
+                    self.compare(&inner, old, new, Leeway::None);
                 }
                 ("allOf" | "anyOf" | "oneOf" | "prefixItems", Some(Value::Array(old)), Some(Value::Array(new)))
                     if old.len() == new.len() =>
                 {
+                    let leeway = if keyword == "oneOf" { leeway.min(Leeway::NewFields) } else { leeway };
                     for (at, (old, new)) in old.iter().zip(new).enumerate() {
-                        self.compare(&format!("{inner}.{at}"), old, new, may_grow);
+                        self.compare(&format!("{inner}.{at}"), old, new, leeway);
                     }
                 }
                 (
@@ -83,8 +99,8 @@ impl<'a> Schemas<'a> {
                     Some(new @ Value::Object(all)),
                 ) if old.len() == all.len() => {
                     for (name, old) in old {
-                        let may_grow = may_grow && keyword == "patternProperties";
-                        self.compare(&format!("{inner}.{name}"), old, &new[name], may_grow);
+                        let leeway = if keyword == "patternProperties" { leeway } else { Leeway::None };
+                        self.compare(&format!("{inner}.{name}"), old, &new[name], leeway);
                     }
                 }
                 _ => self.changes.extend((old != new).then(|| format!("{place} changes its {keyword}"))),
@@ -92,18 +108,29 @@ impl<'a> Schemas<'a> {
         }
     }
 
-    fn compare_fields(&mut self, place: &str, old: &Keywords<'a>, new: &Keywords<'a>, may_grow: bool) {
+    /// Returns whether a keyword admits no fewer requests than before, or no more replies.
+    fn is_safe_change(&self, keyword: &str, old: Option<&Value>, new: Option<&Value>) -> bool {
+        if self.is_reply { covers(keyword, old, new) } else { covers(keyword, new, old) }
+    }
+
+    fn compare_fields(&mut self, place: &str, old: &Keywords<'a>, new: &Keywords<'a>, leeway: Leeway) {
         let (old, new) = (fields(old), fields(new));
         for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
             let place = format!("{place}.{name}");
             let change = match (old.get(name), new.get(name)) {
                 (_, None) => "is removed",
-                (None, Some(_)) if !may_grow => "is added",
+                (None, Some(_)) if leeway == Leeway::None => "is added",
                 (None, Some(new)) if new.is_required && !self.is_reply => "is new and required",
                 (None, Some(_)) => continue,
                 (Some(old), Some(new)) => {
-                    self.compare(&place, old.schema, new.schema, may_grow);
+                    self.compare(&place, old.schema, new.schema, leeway);
+                    let may_be_missing = !old.is_required || keywords(self.old, old.schema).contains_key("default");
+                    let gains_null = !admits_null(self.old, old.schema) && admits_null(self.new, new.schema);
                     match (old.is_required, new.is_required) {
+                        _ if !self.is_reply && may_be_missing && gains_null => {
+                            "admits null, which has meant a missing value"
+                        }
+                        _ if leeway == Leeway::NewFieldsAndValues && new.is_required == self.is_reply => continue,
                         (false, true) => "becomes required",
                         (true, false) => "becomes optional",
                         _ => continue,
@@ -112,6 +139,23 @@ impl<'a> Schemas<'a> {
             };
             self.changes.push(format!("{place} {change}"));
         }
+    }
+}
+
+/// Returns whether the `wide` value of a keyword evidently admits everything that the `narrow` one does.
+fn covers(keyword: &str, wide: Option<&Value>, narrow: Option<&Value>) -> bool {
+    let numbers = wide.and_then(Value::as_f64).zip(narrow.and_then(Value::as_f64));
+    match keyword {
+        "enum" | "type" => {
+            let mut admitted = members(wide);
+            if keyword == "type" && admitted.contains("\"number\"") {
+                admitted.insert("\"integer\"".into());
+            }
+            wide.is_none() || (narrow.is_some() && members(narrow).is_subset(&admitted))
+        }
+        _ if LOWER_BOUNDS.contains(&keyword) => wide.is_none() || numbers.is_some_and(|(wide, narrow)| wide < narrow),
+        _ if UPPER_BOUNDS.contains(&keyword) => wide.is_none() || numbers.is_some_and(|(wide, narrow)| wide > narrow),
+        _ => false,
     }
 }
 

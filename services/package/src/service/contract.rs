@@ -1,5 +1,6 @@
 //! Holds an endpoint's requests, replies and refusals to its declaration.
 
+use super::nulls;
 use crate::api::*;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
@@ -49,8 +50,16 @@ impl Compiled {
         })
     }
 
-    /// Returns the request with its defaults, if it then fits its schema.
-    pub fn admit(&self, mut request: Map<String, Value>) -> Result<Value> {
+    /// Returns the request with its defaults, if it then fits its schema. As for built-in endpoints, a null stands for a
+    /// missing value, unless the schema admits it.
+    pub fn admit(&self, request: Map<String, Value>) -> Result<Value> {
+        match nulls::without_refused(&self.request_schema, &request) {
+            Some(without_nulls) => self.admit_as_given(request).or_else(|_| self.admit_as_given(without_nulls)),
+            None => self.admit_as_given(request),
+        }
+    }
+
+    fn admit_as_given(&self, mut request: Map<String, Value>) -> Result<Value> {
         fill_defaults(&self.request_schema, &mut request, Defaults::All);
         let request = Value::Object(request);
         let Some(problem) = self.request.problem(request.clone()) else { return Ok(request) };
@@ -59,13 +68,23 @@ impl Compiled {
 
     fn refusal(&self, body: &[u8]) -> Result<Error> {
         let unreadable = |_| FAILED.because("the endpoint's refusal cannot be read");
-        let (reason, detail): (String, String) = serde_json::from_slice(body).map_err(unreadable)?;
+        let (reason, detail, options): (String, String, Value) = serde_json::from_slice(body).map_err(unreadable)?;
         let undeclared =
             || FAILED.because(format!("the endpoint's errors do not declare the refusal {reason}: {detail}"));
         let code = *self.errors.get(&reason).ok_or_else(undeclared)?;
         // The detail may quote the caller, and a control character could start a `FailedAt`.
         let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
-        Ok(Error { code, reason: reason.into(), ..FAILED.because(detail) })
+        Ok(with_options(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &options))
+    }
+}
+
+/// Adds the options `retryAfterMs` and `data` of a script's `Refusal`, which the engine has checked.
+fn with_options(mut refusal: Error, options: &Value) -> Error {
+    // The cast turns a time that has already passed into 0, and limits a wait to 49 days.
+    refusal.retry_after_ms = options["retryAfterMs"].as_f64().unwrap_or_default().ceil() as u32;
+    match options.get("data") {
+        Some(data) => FailedAt::attach(refusal, true, |at| at.data = Some(data.clone())),
+        None => refusal,
     }
 }
 

@@ -6,6 +6,7 @@ mod contract;
 mod erase;
 mod install;
 mod interface;
+mod nulls;
 mod queries;
 mod rows;
 mod versions;

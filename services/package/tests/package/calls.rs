@@ -1,4 +1,4 @@
-//! Tests what is kept under the request id of an endpoint's call.
+//! Tests how an endpoint's request and refusal are read, and what is kept under the request id of its call.
 
 use super::*;
 use sdk::end_user::EndUser;
@@ -7,8 +7,9 @@ use service_support_guest::http::HttpResponse;
 use service_support_guest::testing::{engine, responded};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use wire::failed_at::FailedAt;
 
-/// An installation whose code makes one payment, and then refuses if the request says so.
+/// An installation whose code makes one payment, and then refuses if the request says so. `Echo` returns its request.
 struct Installed {
     package: Sandbox,
     functions: Sandbox,
@@ -24,7 +25,8 @@ impl Installed {
             let Some(request) = &invocation.request else { return (vec![], responded("{}")) };
             let body: Value = serde_json::from_slice(&request.body.0).unwrap();
             let response = match body[1]["refuse"] == true {
-                true => HttpResponse::json(400, r#"["taken","it is taken"]"#),
+                true => HttpResponse::json(400, json!(["taken", "it is taken", body[1]["options"]]).to_string()),
+                false if body[0] == "Echo" => HttpResponse::json(200, body[1].to_string()),
                 false => HttpResponse::json(200, r#"{"paid":true}"#),
             };
             let (service, endpoint) = ("wallet".into(), "Debit".into());
@@ -88,4 +90,56 @@ fn endpoints_and_users_do_not_share_a_request_id() {
         rooms.package.call(request).unwrap();
     }
     assert_eq!(rooms.payments(), (4, 4));
+}
+
+#[test]
+fn a_null_that_the_schema_does_not_admit_counts_as_missing_at_every_depth() {
+    let declaration = json!({"request": {
+        "properties": {
+            "count": {"type": "integer", "default": 1},
+            "size": {"enum": [1, 2]},
+            "note": {"type": ["string", "null"], "default": "none"},
+            "any": {},
+            "one": {"anyOf": [{"$ref": "#/$defs/line"}, {"type": "null"}]},
+            "list": {"items": {"$ref": "#/$defs/line"}},
+            "map": {"additionalProperties": {"$ref": "#/$defs/line"}},
+            "named": {"required": ["name"], "properties": {"name": {"type": "string"}}},
+        },
+        "$defs": {"line": {"type": "object", "properties": {"price": {"type": "number"}}}},
+    }});
+    let (rooms, line) = (Installed::new(), json!({"price": null}));
+    let echo = |request: &Value| {
+        let call = book(declaration.clone(), &request.to_string()).endpoint("Echo".into()).context(Context::default());
+        rooms.package.call(call).map(|reply| serde_json::from_str::<Value>(&reply.json).unwrap())
+    };
+    for (request, mut expected) in [
+        (json!({"count": null, "size": null}), json!({"note": "none"})),
+        (
+            json!({"count": null, "note": null, "any": line, "one": null}),
+            json!({"note": null, "any": line, "one": null}),
+        ),
+        (json!({"note": "", "one": line, "list": [line]}), json!({"note": "", "one": {}, "list": [{}]})),
+        (json!({"note": "", "map": {"a": line}, "other": null}), json!({"note": "", "map": {"a": {}}, "other": null})),
+    ] {
+        expected["count"] = 1.into();
+        assert_eq!(echo(&request).unwrap(), expected, "{request}");
+    }
+    for request in [json!({"named": {"name": null}}), json!({"list": [null]}), json!({"map": {"a": null}})] {
+        assert_eq!(echo(&request).unwrap_err().reason, "bad_field", "{request}");
+    }
+}
+
+#[test]
+fn a_refusal_keeps_its_wait_and_its_data() {
+    let refuse = |rooms: &Installed, options: Value| {
+        let request = json!({"refuse": true, "options": options}).to_string();
+        FailedAt::detach(rooms.package.call(book(json!({"errors": {"taken": 409}}), &request)).unwrap_err())
+    };
+    let rooms = Installed::new();
+    for _ in 0..2 {
+        let (error, attached) = refuse(&rooms, json!({"retryAfterMs": 1500.5, "data": {"by": "a\u{1e}{}"}}));
+        assert_eq!((error.code, error.retry_after_ms, &*error.detail), (409, 1501, "it is taken"));
+        assert_eq!((attached.data, rooms.payments()), (Some(json!({"by": "a\u{1e}{}"})), (1, 1)));
+    }
+    assert_eq!(refuse(&Installed::new(), json!({"retryAfterMs": -5})).0.retry_after_ms, 0);
 }

@@ -106,6 +106,34 @@ fn an_upgrade_from_git_keeps_comments_grants_and_env_and_notices_local_edits() -
 }
 
 #[test]
+fn an_upgrade_that_skips_a_declaration_names_the_version_to_install_first() -> Result<()> {
+    let (folder, table) = (Folder::new("edition = 2027\n")?, "[databases.main.tables.slots]");
+    let declarations = ["renamed.by = 'owner'", "backfill.size = 1", "dropped = ['note']"];
+    folder.commit("v0")?;
+    for (number, declaration) in declarations.into_iter().enumerate() {
+        let declared = format!("{table}\n{declaration}");
+        folder.edit("rooms/commons.toml", table, &declared)?;
+        folder.commit(&format!("with{number}"))?;
+        folder.edit("rooms/commons.toml", &declared, table)?;
+        folder.commit(&format!("without{number}"))?;
+    }
+    let version = |tag: &str| format!("file://ROOT#{tag}:rooms --as a-b");
+    folder.add(&version("v0"))?;
+    for (number, change) in ["rename of by to owner", "backfill of size", "drop of note"].into_iter().enumerate() {
+        folder.refuses(&version("without2"), &format!("skips the {change} in databases.main.tables.slots"));
+        folder.refuses(&version(""), &format!("First add the version with{number},"));
+        folder.add(&version(&format!("with{number}")))?;
+    }
+    folder.add(&version("without2"))?;
+
+    folder.add(&version("v0"))?;
+    folder.add(&format!("{} --force", version("without2")))?;
+    folder.add(&version("v0"))?;
+    folder.edit("app/commons.toml", "edition = 2027", "")?;
+    folder.add(&version("without2"))
+}
+
+#[test]
 fn a_bundle_is_refused_once_one_of_its_inputs_has_changed() -> Result<()> {
     let (folder, mut digests) = (Folder::new("")?, serde_json::Map::new());
     fs::create_dir(folder.path("rooms/bundles"))?;

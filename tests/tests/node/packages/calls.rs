@@ -75,12 +75,12 @@ fn column(list: &Value, field: &str) -> Vec<String> {
 }
 
 #[derive(Default, Serialize, Deserialize)]
-struct Counter {
+pub(super) struct Counter {
     count: i64,
 }
 
 #[derive(Serialize, Deserialize)]
-struct Add(i64);
+pub(super) struct Add(pub i64);
 
 impl Class for Counter {
     const NAME: &str = "Counter";

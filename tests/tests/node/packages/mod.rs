@@ -2,6 +2,7 @@
 
 mod adding;
 mod calls;
+mod contract;
 mod handlers;
 mod isolation;
 mod journals;
@@ -12,6 +13,7 @@ pub(crate) mod simulated;
 mod stripe;
 mod switching;
 mod tenancy;
+mod upgrades;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -82,7 +82,8 @@ async fn an_installation_is_upgraded_rolled_back_removed_and_erased() -> Result<
     );
 
     add(&host, "a-one", &[("commons.toml", FIRST), ("api.js", &api("v3"))], &[])?;
-    assert_has(&host.refused("push")?, &["Added", "--breaking", "nothing was changed"]);
+    assert_has(&host.refused("push --breaking=a-two")?, &["Added", "--breaking=a-one", "nothing was changed"]);
+    host.done("push --breaking=a-one --dry-run")?;
     host.done("push --breaking")?;
     assert_eq!(status(&host, "a-one/Added").await?, 404);
     host.done("rollback")?;

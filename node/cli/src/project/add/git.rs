@@ -4,9 +4,11 @@
 use crate::failure::Failure;
 use crate::project::Result;
 use node_push::model::archive::Files;
+use node_push::model::file;
 use node_push::read::tree;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use tempfile::TempDir;
 
 /// In a git hook, these variables would redirect the commands to the user's own repository.
 const REDIRECTS: [&str; 4] = ["GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_COMMON_DIR"];
@@ -23,13 +25,58 @@ fn git(repository: &Path, args: &[&str]) -> Result<Vec<u8>> {
     if ran.status.success() { Ok(ran.stdout) } else { Err(failure()) }
 }
 
-/// Returns the files and their commit. `fragment` is `REF` or `REF:FOLDER`, and an empty `REF` is the default branch.
-pub fn read(url: &str, fragment: &str) -> Result<(Files, String)> {
+/// A temporary repository that holds one commit of a package.
+pub struct Fetched {
+    repository: TempDir,
+    url: String,
+    reference: String,
+    folder: String,
+    pub commit: String,
+}
+
+impl Fetched {
+    fn text(&self, args: &[&str]) -> Result<String> {
+        Ok(String::from_utf8_lossy(&git(self.repository.path(), args)?).trim().into())
+    }
+
+    /// Fetches the history, and lists the commits after `earlier` that changed the package's file, oldest first.
+    pub fn changes_since(&self, earlier: &str) -> Result<Vec<String>> {
+        if !earlier.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err(Failure::Usage(format!("{earlier:?} is not a commit")));
+        }
+        if self.text(&["rev-parse", "--is-shallow-repository"])? == "true" {
+            self.text(&["fetch", "--quiet", "--tags", "--unshallow", "--", &self.url, &self.reference])?;
+        }
+        let (range, path) = (format!("{earlier}..{}", self.commit), format!(":(literal){}", self.file()));
+        let listed = self.text(&["rev-list", "--first-parent", "--reverse", &range, "--", &path])?;
+        Ok(listed.lines().map(String::from).collect())
+    }
+
+    /// Returns the text of the package's file in a commit, if it has one.
+    pub fn file_at(&self, commit: &str) -> Option<String> {
+        self.text(&["cat-file", "blob", &format!("{commit}:{}", self.file())]).ok()
+    }
+
+    /// Returns the last tag before a commit, if there is one, and then the commit's parent.
+    pub fn versions_before(&self, commit: &str) -> Vec<String> {
+        let parent = format!("{commit}^");
+        let found = [self.text(&["describe", "--tags", "--abbrev=0", &parent]), self.text(&["rev-parse", &parent])];
+        found.into_iter().flatten().collect()
+    }
+
+    fn file(&self) -> String {
+        Path::new(&self.folder).join(file::NAME).display().to_string()
+    }
+}
+
+/// Returns the files and where they are from. `fragment` is `REF` or `REF:FOLDER`, and an empty `REF` is the default branch.
+pub fn read(url: &str, fragment: &str) -> Result<(Files, Fetched)> {
     let (reference, folder) = fragment.split_once(':').unwrap_or((fragment, ""));
     let temporary =
         tempfile::tempdir().map_err(|why| Failure::Run(format!("cannot make a temporary folder: {why}")))?;
     let repository = temporary.path();
-    let commit = fetch(repository, url, if reference.is_empty() { "HEAD" } else { reference })?;
+    let reference = if reference.is_empty() { "HEAD" } else { reference };
+    let commit = fetch(repository, url, reference)?;
     let listed = git(repository, &["ls-tree", "-r", "-l", "-z", &format!("{commit}:{folder}")]);
     let listed = listed.map_err(|_| Failure::Usage(format!("the commit {commit:.8} has no folder {folder}")))?;
     let (mut files, mut bytes) = (Files::new(), 0);
@@ -46,7 +93,8 @@ pub fn read(url: &str, fragment: &str) -> Result<(Files, String)> {
         tree::check_size(files.len() + 1, bytes)?;
         files.insert(path, git(repository, &["cat-file", "blob", object])?);
     }
-    Ok((files, commit))
+    let (url, reference, folder) = (url.into(), reference.into(), folder.into());
+    Ok((files, Fetched { repository: temporary, url, reference, folder, commit }))
 }
 
 fn fetch(repository: &Path, url: &str, reference: &str) -> Result<String> {

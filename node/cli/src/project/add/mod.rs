@@ -2,12 +2,14 @@
 
 mod edit;
 mod git;
+mod skipped;
 
 use super::Result;
 use super::adapters::TOOLS;
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
+use git::Fetched;
 use node_push::document::Document;
 use node_push::model::archive::Files;
 use node_push::model::file::{self, File, SERVICES};
@@ -36,7 +38,7 @@ pub struct Add {
     /// Allow it SERVICE:Endpoint, fetch:HOSTNAME or public:FUNCTION; may be repeated
     #[arg(long = "grant", value_name = "GRANT", value_delimiter = ',')]
     grants: Vec<String>,
-    /// Replace the project's copy even if it has been edited
+    /// Replace the project's copy even if it has been edited, or the upgrade skips a change of its records
     #[arg(long)]
     force: bool,
 }
@@ -54,7 +56,7 @@ pub fn run(asked: &Add) -> Result<()> {
     if host.is_package() {
         return Err(Failure::Usage("this project is a package, and a package cannot install others".into()));
     }
-    let (source, (files, commit)) = (without_credentials(&asked.source), fetch(&asked.source)?);
+    let (source, (files, fetched)) = (without_credentials(&asked.source), fetch(&asked.source)?);
     if !files.contains_key(Path::new(file::NAME)) {
         return Err(Failure::Usage(format!("{source} has no {}, so it is not a package", file::NAME)));
     }
@@ -73,6 +75,10 @@ pub fn run(asked: &Add) -> Result<()> {
     if target.exists() && !asked.force {
         check_unedited(&target, &files)?;
     }
+    if let Some(fetched) = &fetched {
+        check_skipped(&host, name, fetched, asked.force)?;
+    }
+    let commit = fetched.map(|fetched| fetched.commit).unwrap_or_default();
     let entry =
         Installation { source: source.into(), commit: commit.into(), grants: grants.into(), ..Installation::default() };
     let path = project.join(file::NAME).canonicalize().map_err(failed)?;
@@ -85,18 +91,41 @@ pub fn run(asked: &Add) -> Result<()> {
     Ok(())
 }
 
-/// Returns the files of a package, and their commit if they come from git.
-fn fetch(source: &str) -> Result<(Files, String)> {
+/// Returns the files of a package, and their repository if they come from git.
+fn fetch(source: &str) -> Result<(Files, Option<Fetched>)> {
     let (folder, (url, fragment)) = (Path::new(source), source.split_once('#').unwrap_or((source, "")));
     if folder.join(file::NAME).exists() {
-        Ok((tree::read(folder)?, String::new()))
+        Ok((tree::read(folder)?, None))
     } else if folder.is_dir() && !folder.join("HEAD").is_file() {
         Ok(Default::default())
     } else if url.contains(':') || Path::new(url).is_dir() {
-        git::read(url, fragment)
+        git::read(url, fragment).map(|(files, fetched)| (files, Some(fetched)))
     } else {
         Err(Failure::Usage(format!("{source} is neither a folder nor a git URL")))
     }
+}
+
+/// Refuses or warns of an upgrade that skips a rename, a backfill or a drop.
+fn check_skipped(host: &File, name: &str, new: &Fetched, force: bool) -> Result<()> {
+    let installed = host.root.services.get(name).map_or("", |entry| entry.commit.as_str());
+    if installed.is_empty() || installed == new.commit {
+        return Ok(());
+    }
+    let warning = match skipped::find(new, installed) {
+        Ok(None) => return Ok(()),
+        Ok(Some(why)) if host.policy().guards_fields_of_packages && !force => {
+            let advice = "If the package has withdrawn that change, pass --force";
+            return Err(Failure::Usage(output::one_line(&format!("{why}. Nothing was changed. {advice}"))));
+        }
+        Ok(Some(why)) => why,
+        // Git's own message could show the credentials in the URL.
+        Err(_) => format!(
+            "the history since the installed commit {installed:.12} cannot be read, so this upgrade may skip a change of \
+             the package's records"
+        ),
+    };
+    output::remark(&output::one_line(&format!("warning: {warning}")));
+    Ok(())
 }
 
 /// Removes the token or password from a URL, because the project's file is committed.

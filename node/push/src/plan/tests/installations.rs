@@ -52,7 +52,7 @@ fn an_installation_needs_its_grants_and_secrets() {
             breaking(),
             Err(Problem::MissingSecret { place: place(), key: "hosts".into() }),
         ),
-        (GRANTED, "", breaking(), Err(Problem::BreaksCallers(breaking()))),
+        (GRANTED, "", breaking(), Err(Problem::BreaksCallers { name: "my-rooms".into(), changes: breaking() })),
         (GRANTED, "", vec![], Err(in_package)),
         (GRANTED, "env.KEY = 'plain'", vec![], Ok(Action::Create)),
     ] {

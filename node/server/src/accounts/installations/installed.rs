@@ -4,10 +4,11 @@ use crate::accounts::ask_as;
 use actors::call::Dispatch;
 use actors::holds::Hold;
 use sdk::fetch::Host;
+use serde_json::Value;
 use service_package::{ACTIVE, ERASING, Interface, REMOVED, ReadResponse, Snapshot, SnapshotRequest};
 use service_support_guest::gateway::NOT_GRANTED;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 use wire::Error;
 use wire::endpoint::property::Property;
@@ -28,6 +29,8 @@ pub struct Installed {
     pub interface: Interface,
     /// The declaration of each endpoint, in the form in which calls carry it.
     pub declarations: BTreeMap<String, String>,
+    /// The outline of each endpoint's request, from its first call on.
+    pub(crate) outlines: BTreeMap<String, OnceLock<Value>>,
 }
 
 impl Installed {
@@ -40,6 +43,7 @@ impl Installed {
             id: installation.id,
             grants: installation.grants,
             declarations: interface.endpoints.iter().map(|(name, it)| (name.clone(), it.to_text())).collect(),
+            outlines: interface.endpoints.keys().map(|name| (name.clone(), OnceLock::new())).collect(),
             interface,
         }
     }

@@ -37,12 +37,10 @@ pub fn error(error: &Error) -> Response {
     detailed_error(error, &FailedAt::default())
 }
 
-/// Works like [`error`], and adds the field `failed_at` unless it is empty.
+/// Works like [`error`], and adds the fields `failed_at` and `data` unless they are empty.
 pub(super) fn detailed_error(error: &Error, failed_at: &FailedAt) -> Response {
     let mut body = object(error);
-    if *failed_at != FailedAt::default() {
-        body["failed_at"] = serde_json::json!(failed_at);
-    }
+    failed_at.clone().add_to(&mut body);
     // A code that is not an HTTP error status is the service's mistake and not the caller's.
     let status = StatusCode::from_u16(error.code).ok().filter(|code| code.as_u16() >= 400);
     let mut response = json(status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), &body);
