@@ -38,7 +38,7 @@ const RECONNECT_MS_MAX = 5000;
 /** The longest time for which a write waits for the pages of its table. */
 const CATCH_UP_MS_MAX = 1000;
 /** The endpoints of `db` that write records of the table in their field `table`. */
-const TABLE_WRITES = ["Create", "Update", "Delete", "Batch", "DeleteWhere", "Truncate"];
+const TABLE_WRITES = ["Create", "Update", "Delete", "Batch", "DeleteWhere", "Truncate", "DropTable", "Convert"];
 
 /** @type {Page} */
 export const EMPTY = { records: [], versions: [], cursor: "", loading: false, connected: false, error: null };
@@ -130,7 +130,7 @@ const normalized = (table) => String(table || "default").toLowerCase().replaceAl
  */
 function writtenTables(endpoint, { table, database, writes }) {
   if (TABLE_WRITES.includes(endpoint)) return [normalized(table)];
-  if (endpoint !== "Transact" || !Array.isArray(writes)) return [];
+  if (!["Transact", "Import"].includes(endpoint) || !Array.isArray(writes)) return [];
   return writes.map((write) => normalized(write?.table)).map((name) => (name.includes("/") ? name : `${normalized(database)}/${name}`));
 }
 

@@ -31,7 +31,8 @@ export async function answerEndpoint(exports, body) {
     return newResponse(jsonOf(reply), {});
   } catch (/** @type {any} */ error) {
     if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
-    if (actorRefusals.has(error)) return refuse(error.reason, error.detail);
+    // The actor's text was not written for end users.
+    if (actorRefusals.has(error)) return refuse(error.reason, user ? error.reason : error.detail);
     throw error;
   }
 }

@@ -74,6 +74,9 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
         entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest()) && entry.note.inputs == step.inputs;
     if entry.live.as_ref().is_some_and(|live| live.deployment.runtime == WORKER) {
         if entry.note.inputs == step.inputs && !planner.options.force {
+            entry
+                .warnings
+                .push("workers run this class. If they have stopped for good, --force deploys the script again".into());
             return Ok(());
         }
         entry.warnings.push("workers run this class, but the script replaces them until they are restarted".into());

@@ -189,7 +189,9 @@ impl Archive {
 
     /// Whether the archive needs a backup to continue from.
     pub(super) fn wants_backup(&self) -> bool {
-        let state = self.state();
+        let mut state = self.state();
+        // The clock may have been set back.
+        state.reports_from_ns = state.reports_from_ns.min(self.clock.now_ns());
         let is_rested = state.gap_backup.is_none_or(|(at, wait)| at.elapsed() >= wait);
         let has_no_base = self.agent.archive_report().no_base_ns.is_some_and(|seen_ns| seen_ns > state.reports_from_ns);
         is_rested && has_no_base && self.begun.borrow().is_some()

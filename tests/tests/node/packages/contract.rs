@@ -13,6 +13,7 @@ main = "api.js"
 file = "purse.js"
 
 [endpoints.Debit]
+end_users = true
 request.required = ["amount"]
 request.properties = { amount.type = "integer", reference.type = "string", visible = { type = "boolean", default = false } }
 errors = { insufficient_credit = 400 }
@@ -99,6 +100,15 @@ async fn a_packages_endpoint_reads_requests_and_refuses_as_a_built_in_one_does()
     let source = "export default () => commons.call('my-wallet', 'Limit').catch(({ data }) => ({ data }))";
     host.http.deploy("caller", source, json!({"scopes": ["my-wallet"]})).await?;
     assert_eq!(host.http.invoke("caller", json!({})).await?, json!({"data": {"left": 0}}));
+    let page = host.http.call_account("CreatePublishableToken", json!({"scopes": ["user", "my-wallet"]})).await?;
+    let with_token = |token: &Value| Http::new(host.http.at, token.as_str().map(String::from));
+    let sign_up = json!({"email": "ann@example.com", "password": "correct horse battery"});
+    let ann = with_token(&page["secret"]).call("/v1/user/SignUp", &sign_up).await?.done()?;
+    for (caller, detail) in
+        [(host.http.clone(), "too little"), (with_token(&ann["access_token"]), "insufficient_credit")]
+    {
+        assert_eq!(caller.call("/v1/my-wallet/Debit", &json!({"amount": 1000})).await?.json()?["detail"], detail);
+    }
     let undeclared = send(&host.http, "/v1/my-wallet/Undeclared", JSON, "{}").await?;
     assert!(undeclared.code == 500 && undeclared.text().contains("insufficient_credit"), "{}", undeclared.text());
     node.check_no_panic()

@@ -51,7 +51,8 @@ async fn workers_keep_a_class_until_its_script_changes() -> Result<()> {
     let has_class = || async { Ok((runtime().await? == "worker").then_some(())) };
     wait::until("the worker", Duration::from_secs(60), has_class).await?;
 
-    assert_eq!(host.done("push")?, "");
+    let unchanged = host.run("push")?;
+    assert!(unchanged.out.is_empty() && unchanged.err.contains("workers run this class"), "{unchanged:?}");
     install(&host, "a-one", &[("api.js", "export const Go = () => ({ version: 2 })")], &[])?;
     assert_eq!(inside.actor::<Counter>("a").call(Add(2)).await?, 2);
     host.done("rollback")?;
