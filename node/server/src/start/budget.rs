@@ -38,6 +38,7 @@ impl Budget {
             files: Shares::of(open_files),
             has_large_buffers: true,
         };
+        super::allocator::fit(budget.memory_bytes);
         let (memory_mib, http_connections) = (budget.memory_bytes / MIB, budget.connections(budget.files.http));
         tracing::info!(memory_mib, open_files, http_connections, "limits of this node");
         if budget.memory_bytes > available {

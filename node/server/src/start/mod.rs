@@ -10,6 +10,7 @@
 //! 6. `serve::until_stopped` answers calls, and on shutdown hands over leaderships and drains the listeners.
 //! 7. `close` stops the actors, the engines and gossip.
 
+pub mod allocator;
 mod budget;
 mod config;
 mod engines;
