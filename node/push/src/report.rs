@@ -91,7 +91,8 @@ impl<'a> Report<'a> {
             self.show("keep", &path, &kept, "")?;
         }
         // An unchanged database may have mistakes that the release which pushed it did not look for.
-        if step.action != Action::Leave || (self.verbosity == Verbosity::DryRun && entry.kind == Kind::Database) {
+        let is_checked = self.verbosity == Verbosity::DryRun && entry.kind == Kind::Database;
+        if step.action != Action::Leave || is_checked || entry.has_workers() {
             self.warn_of(step, &entry.warnings);
         }
         Ok(())

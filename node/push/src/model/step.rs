@@ -2,7 +2,7 @@
 
 use super::file::Mistake;
 use super::kind::{Kind, Name, normal};
-use super::live::Live;
+use super::live::{Live, WORKER};
 use super::migration::{Migration, Pending};
 use super::notes::{Declared, Note};
 use super::secrets::Secrets;
@@ -158,6 +158,11 @@ impl Entry {
 
     pub fn is_installation(&self) -> bool {
         self.kind == Kind::Installation
+    }
+
+    /// Returns whether the entry is a class of actors that workers have taken over.
+    pub fn has_workers(&self) -> bool {
+        self.live.as_ref().is_some_and(|live| live.deployment.runtime == WORKER)
     }
 
     /// Returns whether this is the function that serves a package's endpoints.

@@ -4,7 +4,6 @@ use super::planner::{Planner, Resolved};
 use super::{kinds, unlisted};
 use crate::document::{Document, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
-use crate::model::live::WORKER;
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
 use crate::model::spec::Spec;
@@ -70,9 +69,10 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
     inputs.sort_all_objects();
     step.inputs = digest(inputs.to_string());
     let problem = entry.live.as_ref().and_then(|live| live.problem.clone());
-    let is_as_pushed =
-        entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest()) && entry.note.inputs == step.inputs;
-    if entry.live.as_ref().is_some_and(|live| live.deployment.runtime == WORKER) {
+    let is_as_pushed = !entry.has_workers()
+        && entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest())
+        && entry.note.inputs == step.inputs;
+    if entry.has_workers() {
         if entry.note.inputs == step.inputs && !planner.options.force {
             entry
                 .warnings
