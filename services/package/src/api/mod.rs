@@ -15,6 +15,7 @@ pub use names::{Grant, check_name};
 
 use service_support_guest::gateway::Context;
 use std::collections::BTreeMap;
+use std::ops::Not;
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
@@ -86,6 +87,7 @@ const WORD: Bound = Bound::bytes(0, 128);
 const KEY: Bound = Bound::chars(0, 128);
 const TEXT: Bound = Bound::bytes(0, 4096);
 const GRANTS: Bound = Bound::items(0, 64).each(&WORD);
+const LIMITS: Bound = Bound::items(0, 4).each(&WORD);
 const SCHEMA: Bound = Bound::bytes(0, 64 << 10);
 const STATUS: Bound = Bound::range(0, 999);
 const ERRORS: Bound = Bound::entries(0, 100).names(&KEY).each(&STATUS);
@@ -114,6 +116,9 @@ api_types! {
         /// The endpoints by name.
         #[schemars(transform = ENDPOINTS.on())]
         pub endpoints: BTreeMap<String, Declaration>,
+        /// Whether workers serve the endpoints, through `Serve` and `Reply`.
+        #[serde(skip_serializing_if = "Not::not")]
+        pub workers: bool,
     }
 
     /// One endpoint of a package.
@@ -134,6 +139,16 @@ api_types! {
         /// The HTTP status of each reason for which it refuses calls.
         #[schemars(transform = ERRORS.on())]
         pub errors: BTreeMap<String, u16>,
+        /// Whether anybody with the publishable token may call it, signed in or not.
+        #[serde(skip_serializing_if = "Not::not")]
+        pub visitors: bool,
+        /// Whether it replies with a stream, each of whose items fits `response`.
+        #[serde(skip_serializing_if = "Not::not")]
+        pub stream: bool,
+        /// How often it may be called, such as `20/h per user`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Vec<String>,
     }
 
     /// Creates an installation or replaces its grants. `commons push` calls this first.

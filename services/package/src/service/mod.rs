@@ -55,7 +55,8 @@ fn examples(service: Service) -> Service {
     let (name, id) = (|| "meeting-rooms".to_string(), || "ce67cf652df565e7".to_string());
     let grants = || vec!["fetch:example.com".to_string()];
     let book = Declaration::default().end_users(true).errors([("taken".into(), 409)].into());
-    let interface = || Interface { summary: "Books rooms".into(), endpoints: [("Book".into(), book.clone())].into() };
+    let interface =
+        || Interface::default().summary("Books rooms".into()).endpoints([("Book".into(), book.clone())].into());
     let installation =
         |status: &str| Installation::default().name(name()).id(id()).status(status.into()).grants(grants());
     service
