@@ -18,11 +18,17 @@ pub enum Property {
     RevealsCredentials,
     /// A call moves money, or uses the operator's account at a provider, which may charge for it.
     SpendsMoney,
+    /// The same applies only to a call that has text in the field.
+    SpendsMoneyWith(&'static str),
+    /// A call reaches a server that the caller names. If only an optional field does so, use [`Property::FetchesUrl`].
+    ContactsAnyServer,
     /// A call changes how later calls behave: code, schemas, indexes, rules, schedules, secrets or options.
     ChangesDefinitions,
     /// A call can delete data. Unlike the modifier `destructive`, this refuses no unknown fields, so it can be added
     /// to a released endpoint.
     Destroys,
+    /// A call can replace a stored value, which is then lost.
+    Overwrites,
     /// A call runs a function and waits for it.
     RunsFunction,
     /// A call runs an endpoint that a package declares.
