@@ -40,6 +40,10 @@ wire::api_types! {
         /// The email address in lower case if the user has proved that it is theirs, and empty otherwise. Grant access
         /// by this field. `verified` is weaker, because whoever opens the link in a verification email sets it.
         pub proved_email: String,
+        /// The IP address that the call comes from. It is empty before format 7. A retry may have another, so use it
+        /// only for rate limits.
+        #[doc(hidden)]
+        pub ip: String,
     }
 
     /// Asks the `user` service whose access token this is. It fails with 401 if the token is not valid now.
