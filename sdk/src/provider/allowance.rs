@@ -3,7 +3,8 @@
 use super::errors::millis;
 use crate::runtime::Run;
 use crate::settings::Setting;
-use crate::{Cx, Endpoint, Format, Key, Read, Reason, Request, Result, Row, Time, Tx};
+use crate::survey::{Measure, Observation};
+use crate::{Cx, Endpoint, Format, Key, Read, Reason, Request, Result, Row, Time, Tx, View};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -15,6 +16,11 @@ pub const ALLOWANCE_USED: Reason = Reason::too_many("allowance_used");
 
 /// The amount spent in the current period. It expires when the period ends.
 pub(crate) static COUNTER: Row<u64> = Row::new("_allowance").expiring();
+/// The limit that the account has reached, and when it last did so. It is kept for the doctor.
+pub(crate) static USED_UP: Row<(u64, Time)> = Row::new(USED_UP_NAME).expiring();
+pub(crate) const USED_UP_NAME: &str = "_allowance_used";
+/// A used-up allowance is reported until its period ends, but at least this long.
+const REPORTED_MIN: Duration = Duration::from_secs(3600);
 
 /// The declaration of an allowance. Register it with [`Service::allowance`](crate::Service::allowance).
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +28,7 @@ pub struct Allowance {
     pub(crate) service: &'static str,
     pub(crate) limit: &'static Setting,
     period: Duration,
+    fallback: Option<&'static Setting>,
 }
 
 impl Allowance {
@@ -33,13 +40,35 @@ impl Allowance {
     /// Declares an allowance for each period of this length, such as a minute or an hour.
     pub const fn per(period: Duration, service: &'static str, limit: &'static Setting) -> Allowance {
         assert!(period.as_secs() > 0, "the period must be at least one second");
-        Allowance { service, limit, period }
+        Allowance { service, limit, period, fallback: None }
+    }
+
+    /// Takes the limit from `fallback` while the allowance's own setting is not set. The counts stay separate.
+    #[doc(hidden)]
+    pub const fn or(self, fallback: &'static Setting) -> Allowance {
+        Allowance { fallback: Some(fallback), ..self }
+    }
+
+    /// Returns the limit that applies now.
+    #[doc(hidden)]
+    pub fn limit(&self, cx: &Cx) -> Result<u64> {
+        match self.fallback {
+            Some(fallback) if cx.settings().configured(self.limit)?.is_none() => cx.settings().number(fallback),
+            _ => cx.settings().number(self.limit),
+        }
+    }
+
+    /// Returns the amount spent in this period, and the period's end. The command's key must be `~` and the setting's.
+    #[doc(hidden)]
+    pub fn spent(&self, tx: &Tx) -> Result<(u64, Time)> {
+        assert!(tx.key().strip_prefix('~') == Some(self.limit.key), "the counter is in another entity");
+        Ok((tx.get_or_default(&COUNTER)?, period_end(tx.now(), self.period.as_secs())))
     }
 
     /// Counts `amount` against the calling account, or fails with [`ALLOWANCE_USED`] and counts nothing. A retried
     /// handler counts again.
     pub async fn spend(&self, cx: &Cx, amount: u64) -> Result<()> {
-        self.send(cx, amount, cx.settings().number(self.limit)?).await
+        self.send(cx, amount, self.limit(cx)?).await
     }
 
     /// Counts `amount` even if that exceeds the limit. Use it for a cost that is known only after the call.
@@ -103,15 +132,42 @@ pub(crate) fn spend_endpoint(service: &'static str) -> (Endpoint, Run) {
     (endpoint(service), Run::Command(Arc::new(|tx, body| encode(&spend(tx, decode(body)?)?))))
 }
 
+fn period_end(now: Time, seconds: u64) -> Time {
+    let (elapsed, period) = (Time::default().until(now).as_secs(), seconds.max(1));
+    Time::default().plus(Duration::from_secs((elapsed / period + 1) * period))
+}
+
 fn spend(tx: &mut Tx, request: SpendRequest) -> Result<SpendResponse> {
-    let (elapsed, period) = (Time::default().until(tx.now()).as_secs(), request.seconds.max(1));
-    let ends = Time::default().plus(Duration::from_secs((elapsed / period + 1) * period));
+    let ends = period_end(tx.now(), request.seconds);
     // The request id is never used again after the call, so its reply need not be stored for long.
     tx.keep_reply_until(tx.now().plus(Duration::from_secs(300)));
     let spent = tx.get_or_default(&COUNTER)?.saturating_add(request.amount);
+    update_report(tx, spent, request.limit, ends)?;
     if spent > request.limit {
         return Ok(SpendResponse { wait_ms: Some(millis(tx.now().until(ends))) });
     }
     tx.put_until(&COUNTER, &spent, ends)?;
     Ok(SpendResponse { wait_ms: None })
+}
+
+/// Records that the allowance is used up, or deletes that record once the operator has raised the limit.
+fn update_report(tx: &mut Tx, spent: u64, limit: u64, ends: Time) -> Result<()> {
+    // Gate: reports of used-up allowances.
+    if !tx.is_active(Format::V7) || limit == u64::MAX {
+        return Ok(());
+    }
+    let now = tx.now();
+    if spent >= limit {
+        tx.put_until(&USED_UP, &(limit, now), ends.max(now.plus(REPORTED_MIN)))?;
+    } else if tx.get(&USED_UP)?.is_some_and(|(reached, _)| reached < limit) {
+        tx.delete(&USED_UP)?;
+    }
+    Ok(())
+}
+
+/// Tells the survey of a used-up allowance.
+pub(crate) fn observe_used_up(view: &View) -> Result<Option<Observation>> {
+    let Some((limit, time)) = view.get(&USED_UP)? else { return Ok(None) };
+    let subject = format!("{} ({limit})", view.key().trim_start_matches('~'));
+    Ok(Some(Measure::UsedAllowances.counted(subject, 1, time)))
 }
