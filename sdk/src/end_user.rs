@@ -50,6 +50,11 @@ wire::api_types! {
     pub struct AuthenticateRequest {
         /// The part of the access token that the service gave to [`access_token`].
         pub credential: String,
+        /// Takes the place of `credential` for a user whom the node has already authenticated. It asks only whether their
+        /// session is still open, and needs format 7.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(skip)]
+        pub known: Option<EndUser>,
     }
 
     /// Asks the `db` service whether a user's address affects which records of a table they may read.
