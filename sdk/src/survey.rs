@@ -26,6 +26,8 @@ pub enum Measure {
     LostEvents,
     /// The runs with a step that keeps failing and is still retried. It exists since format 7.
     RetryingRuns,
+    /// The triggers that keep waking themselves. It exists since format 7.
+    LoopingTriggers,
     /// The allowances that an account has used up. It exists since format 7.
     UsedAllowances,
 }

@@ -11,7 +11,7 @@ mod stored;
 pub use reads::{Reads, note_rows, note_table};
 pub use span::{Ended, Kind, Span, Subject};
 pub use stored::{of_body, parse, save};
-pub(crate) use stored::{stamp, unstamp};
+pub(crate) use stored::{stamp, stamp_message, unstamp};
 pub use wire::frame::Trace;
 
 use std::cell::Cell;
@@ -19,6 +19,10 @@ use std::pin::Pin;
 
 /// The context of work that belongs to no trace.
 pub const NONE: Trace = Trace { trace: [0; 16], span: [0; 8] };
+
+/// The position in a span id of its *lineage*, which every span inherits. `event` uses it to report loops of triggers.
+#[doc(hidden)]
+pub const LINEAGE_AT: usize = 7;
 
 thread_local! {
     static CURRENT: Cell<Trace> = const { Cell::new(NONE) };

@@ -74,6 +74,14 @@ impl Span<'_> {
         self.open.map_or(self.parent, |(context, _)| context)
     }
 
+    /// Replaces the [lineage](super::LINEAGE_AT) of a span in which no work has begun.
+    #[doc(hidden)]
+    pub fn set_lineage(&mut self, lineage: u8) {
+        if let Some((context, _)) = &mut self.open {
+            context.span[super::LINEAGE_AT] = lineage;
+        }
+    }
+
     /// Adds `traceparent` to the headers of a fetch, if the request came with one and the fetch has none.
     pub fn propagate(&self, headers: &mut Vec<(String, String)>) {
         let (context, name) = (self.context(), "traceparent");

@@ -9,7 +9,7 @@ use data_encoding::HEXLOWER;
 const DIGITS: usize = 48;
 const START: &[u8] = br#","~trace":""#;
 const END: &[u8] = br#""}"#;
-/// A longer body gets no context, which could push it over the size limit of its row.
+/// A longer job gets no context, which could push it over the size limit of its row.
 const BODY_BYTES_MAX: usize = 60 << 10;
 
 /// Returns the current context for storing. It is empty if there is none, or if older nodes may read the row.
@@ -28,10 +28,15 @@ pub fn of_body(json: &[u8]) -> Trace {
     field.filter(|(before, _)| before.ends_with(START)).and_then(|(_, digits)| decode(digits)).unwrap_or(NONE)
 }
 
+/// Adds the current context to the JSON of a job, if its row has room.
+pub(crate) fn stamp(rows: &impl Read, json: Vec<u8>) -> Vec<u8> {
+    if json.len() <= BODY_BYTES_MAX { stamp_message(rows, json) } else { json }
+}
+
 /// Adds the current context to a JSON object that has fields.
-pub(crate) fn stamp(rows: &impl Read, mut json: Vec<u8>) -> Vec<u8> {
+pub(crate) fn stamp_message(rows: &impl Read, mut json: Vec<u8>) -> Vec<u8> {
     if let Some(digits) = digits(rows)
-        && (3..=BODY_BYTES_MAX).contains(&json.len())
+        && json.len() >= 3
         && json.ends_with(b"}")
     {
         json.pop();
