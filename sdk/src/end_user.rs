@@ -20,6 +20,8 @@ pub const SIGN_IN_REQUIRED: Reason = Reason::unauthorized("sign_in_required");
 pub const NOT_ALLOWED: Reason = Reason::forbidden("not_allowed");
 /// The access token has expired. `user.Refresh` gives a new one while the session lasts.
 pub const ACCESS_EXPIRED: Reason = Reason::unauthorized("access_token_expired");
+/// The account requires a second factor, and the user has not set one up.
+pub const SECOND_FACTOR_REQUIRED: Reason = Reason::forbidden("second_factor_required");
 
 /// The most bytes that an [`EndUser`] adds to a request.
 const USER_BYTES_MAX: usize = 4096;
@@ -44,6 +46,8 @@ wire::api_types! {
         /// only for rate limits.
         #[doc(hidden)]
         pub ip: String,
+        /// Whether the session may only be used to set up a required second factor. Only `user` gets such calls.
+        pub needs_second_factor: bool,
     }
 
     /// Asks the `user` service whose access token this is. It fails with 401 if the token is not valid now.
@@ -100,6 +104,15 @@ impl EndUser {
     /// Returns whether the caller has an access token.
     pub fn is_signed_in(&self) -> bool {
         !self.id.is_empty()
+    }
+
+    /// Fails if the user must set up a second factor first.
+    #[doc(hidden)]
+    pub fn check_second_factor(&self) -> Result<()> {
+        if self.needs_second_factor {
+            return Err(SECOND_FACTOR_REQUIRED.refuse("set up an authenticator app first, with user.EnrollTotp"));
+        }
+        Ok(())
     }
 }
 
@@ -169,7 +182,7 @@ impl UserEntry {
         if self.audience == Audience::SignedIn && !user.is_signed_in() {
             return Err(SIGN_IN_REQUIRED.refuse("this endpoint needs a user's access token: call user.SignIn first"));
         }
-        Ok(())
+        if self.public.has(Property::SignsIn) { Ok(()) } else { user.check_second_factor() }
     }
 
     fn of<R: Request>(audience: Audience) -> UserEntry {
