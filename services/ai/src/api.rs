@@ -5,7 +5,7 @@ use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { ai since(Format::V4)
-    [BuiltIn, SpendsMoney, NeedsApproval, FetchesLinks("images"), FetchesLinks("messages.images")]:
+    [BuiltIn, SpendsMoney, FetchesLinks("images"), FetchesLinks("messages.images")]:
     [Grantable] reads sensitive body(8 << 20) Handler Chat(ChatRequest) -> ChatResponse;
     [Grantable] reads sensitive body(8 << 20) Stream Stream(StreamRequest) -> StreamResponse;
     [Grantable] reads sensitive Handler Complete(CompleteRequest) -> CompleteResponse;

@@ -9,7 +9,7 @@ pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERS
 
 endpoints! { cache [BuiltIn, InPackages]:
     [Grantable] Query Get(GetRequest) -> GetResponse, key key;
-    [Grantable] Command Set(SetRequest) -> SetResponse, key key;
+    [Grantable, Overwrites] Command Set(SetRequest) -> SetResponse, key key;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key key;
     [Grantable] Command Increment(IncrementRequest) -> IncrementResponse, key key;
     [Grantable] Command Decrement(DecrementRequest) -> DecrementResponse, key key;
@@ -17,7 +17,7 @@ endpoints! { cache [BuiltIn, InPackages]:
     [Grantable] Command Touch(TouchRequest) -> TouchResponse, key key;
     [Grantable] frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
     [Grantable] reads Handler GetMany(GetManyRequest) -> GetManyResponse;
-    [Grantable] Handler SetMany(SetManyRequest) -> SetManyResponse;
+    [Grantable, Overwrites] Handler SetMany(SetManyRequest) -> SetManyResponse;
     extends(DeleteRequest) since(Format::V7) frees Command DeleteV2(DeleteV2Request) -> DeleteResponse, key key;
 }
 

@@ -16,7 +16,7 @@ endpoints! { chat [BuiltIn]:
     [Grantable] Command Invite(InviteRequest) -> InviteResponse, key group_id;
     [Grantable] frees Command Leave(LeaveRequest) -> LeaveResponse, key group_id;
     [Grantable] frees Command Kick(KickRequest) -> KickResponse, key group_id;
-    [Grantable] Command Update(UpdateRequest) -> UpdateResponse, key group_id;
+    [Grantable, Overwrites] Command Update(UpdateRequest) -> UpdateResponse, key group_id;
     [Grantable] frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key group_id;
 
     internal Command Enter(EnterRequest) -> EnterResponse, key group_id;

@@ -14,7 +14,7 @@ use wire::{Reason, Rfc3339, endpoints};
 endpoints! { comments [BuiltIn]:
     [Grantable] Command Create(CreateRequest) -> CommentResponse, key new;
     [Grantable] Query Read(ReadRequest) -> CommentResponse, key id;
-    [Grantable]
+    [Grantable, Overwrites]
     Command Update(UpdateRequest) -> CommentResponse, key(|r: &UpdateRequest| r.comment.id.clone(), "comment.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable, NeverEmpty("topic")] reads Handler List(ListRequest) -> ListResponse;

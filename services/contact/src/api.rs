@@ -11,13 +11,13 @@ use wire::{Reason, Rfc3339, api_types, endpoints};
 endpoints! { contact [BuiltIn]:
     [Grantable] Command Create(CreateRequest) -> ContactResponse, key new;
     [Grantable] Query Read(ReadRequest) -> ContactResponse, key id;
-    [Grantable] Command Update(UpdateRequest) -> ContactResponse, key id;
+    [Grantable, Overwrites] Command Update(UpdateRequest) -> ContactResponse, key id;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather List(ListRequest) -> ListResponse, page(contacts: ContactInfo, 30..1000, offset);
     [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(contacts: ContactInfo, 30..1000);
     [Grantable] reads Handler Birthdays(BirthdaysRequest) -> BirthdaysResponse;
     [Grantable] reads Handler Export(ExportRequest) -> ExportResponse;
-    [Grantable] Handler Import(ImportRequest) -> ImportResponse;
+    [Grantable, Overwrites] Handler Import(ImportRequest) -> ImportResponse;
     replaces(ImportRequest) body(IMPORT_BYTES_MAX + 1024) Handler ImportV2(ImportV2Request) -> ImportV2Response;
 
     internal Gather Born(BornRequest) -> BornResponse, page(birthdays: Birthday, 1000..1000);

@@ -4,7 +4,7 @@ use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { dns since(Format::V4) [BuiltIn]:
-    [Grantable] reads Handler Query(QueryRequest) -> QueryResponse;
+    [Grantable, ContactsAnyServer] reads Handler Query(QueryRequest) -> QueryResponse;
     [Grantable] reads Handler Whois(WhoisRequest) -> WhoisResponse;
 }
 

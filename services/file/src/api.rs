@@ -10,11 +10,11 @@ use wire::{Bytes, Reason, Rfc3339, endpoints};
 endpoints! { file [BuiltIn, HoldsReleases("project"), HoldsReleases("file.project")]:
     [Grantable] Query Read(ReadRequest) -> ReadResponse, key project;
     [Grantable] Query List(ListRequest) -> ListResponse, key project;
-    [Grantable]
+    [Grantable, Overwrites]
     body(2 << 20) Command Save(SaveRequest) -> SaveResponse, key(|req: &SaveRequest| req.file.project.clone(), "file.project");
     [Grantable, NeverOmitted("path"), NeverEmpty("upload")]
     frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
-    [Grantable] Command Upload(UploadRequest) -> UploadResponse, key project;
+    [Grantable, Overwrites] Command Upload(UploadRequest) -> UploadResponse, key project;
     [Grantable] reads Stream Download(DownloadRequest) -> DownloadResponse;
 
     internal Query Piece(PieceRequest) -> PieceResponse, key project;

@@ -12,7 +12,8 @@ use wire::{Reason, Rfc3339, endpoints};
 endpoints! { lists [BuiltIn]:
     [Grantable] Command Create(CreateRequest)   -> WholeResponse, key new;
     [Grantable] Query   Read(ReadRequest)       -> WholeResponse, key id;
-    [Grantable] Command Update(UpdateRequest)   -> WholeResponse, key(|r: &UpdateRequest| r.list.id.clone(), "list.id");
+    [Grantable, Overwrites]
+    Command Update(UpdateRequest)   -> WholeResponse, key(|r: &UpdateRequest| r.list.id.clone(), "list.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather  List(ListRequest)       -> ListResponse,  page(lists: List, 100..1000);
     [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
@@ -21,7 +22,7 @@ endpoints! { lists [BuiltIn]:
     [Grantable] destructive Command Pop(PopRequest) -> ItemsResponse, key id;
     [Grantable] Command Insert(InsertRequest)   -> ItemsResponse, key id;
     [Grantable] Command Remove(RemoveRequest)   -> ItemsResponse, key id;
-    [Grantable] Command Move(MoveRequest)       -> ItemsResponse, key id;
+    [Grantable, Overwrites] Command Move(MoveRequest)       -> ItemsResponse, key id;
     [Grantable] Command Mark(MarkRequest)       -> ItemsResponse, key id;
     [Grantable] Command Archive(ArchiveRequest) -> WholeResponse, key id;
 }

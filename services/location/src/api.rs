@@ -7,10 +7,11 @@ use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
 endpoints! { location [BuiltIn]:
-    [Grantable] Command Save(SaveRequest) -> SaveResponse, key(|r: &SaveRequest| r.entity.id.clone(), "entity.id");
+    [Grantable, Overwrites]
+    Command Save(SaveRequest) -> SaveResponse, key(|r: &SaveRequest| r.entity.id.clone(), "entity.id");
     [Grantable] Query Read(ReadRequest) -> ReadResponse, key id;
     [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(entities: Entity, 25..1000);
-    [Grantable] Handler SaveBatch(SaveBatchRequest) -> SaveResponse;
+    [Grantable, Overwrites] Handler SaveBatch(SaveBatchRequest) -> SaveResponse;
     [Grantable] Query Track(TrackRequest) -> TrackResponse, key id;
     [ChangesDefinitions, Destroys] Command Fence(FenceRequest) -> FenceResponse, key id;
     [Grantable] reads Stream Follow(FollowRequest) -> ReadResponse;

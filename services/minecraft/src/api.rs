@@ -4,7 +4,7 @@ use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { minecraft since(Format::V4) [BuiltIn]:
-    reads Handler Ping(PingRequest) -> PingResponse;
+    [ContactsAnyServer] reads Handler Ping(PingRequest) -> PingResponse;
 }
 
 /// No address was given.

@@ -14,7 +14,8 @@ use wire::{Reason, Rfc3339, endpoints};
 endpoints! { notes [BuiltIn]:
     [Grantable] Command Create(CreateRequest) -> NoteResponse, key new;
     [Grantable] Query Read(ReadRequest) -> NoteResponse, key id;
-    [Grantable] Command Update(UpdateRequest) -> NoteResponse, key(|r: &UpdateRequest| r.note.id.clone(), "note.id");
+    [Grantable, Overwrites]
+    Command Update(UpdateRequest) -> NoteResponse, key(|r: &UpdateRequest| r.note.id.clone(), "note.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather List(ListRequest) -> ListResponse, page(notes: Note, 100..1000);
     [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;

@@ -4,9 +4,9 @@ use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
 endpoints! { ping since(Format::V4) [BuiltIn]:
-    reads Handler Ip(IpRequest) -> IpResponse;
-    Handler Tcp(TcpRequest) -> TcpResponse;
-    Handler Url(UrlRequest) -> UrlResponse;
+    [ContactsAnyServer] reads Handler Ip(IpRequest) -> IpResponse;
+    [ContactsAnyServer] Handler Tcp(TcpRequest) -> TcpResponse;
+    [ContactsAnyServer] Handler Url(UrlRequest) -> UrlResponse;
 }
 
 /// No address was given.

@@ -11,7 +11,7 @@ pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERS
 
 endpoints! { secret [BuiltIn, InPackages, HoldsReleases("key")]:
     [RevealsCredentials, NeverEmpty("path")] sensitive Query Get(GetRequest) -> GetResponse, key key;
-    [ChangesDefinitions, NeverEmpty("path")] sensitive Command Set(SetRequest) -> SetResponse, key key;
+    [ChangesDefinitions, NeverEmpty("path"), Overwrites] sensitive Command Set(SetRequest) -> SetResponse, key key;
     [ChangesDefinitions, NeverEmpty("path")] frees sensitive Command Delete(DeleteRequest) -> DeleteResponse, key key;
     sensitive Gather List(ListRequest) -> ListResponse, page(keys: String, 100..1000);
 }

@@ -11,7 +11,7 @@ endpoints! { spam [BuiltIn]:
     [Grantable] reads sensitive body(BODY_BYTES_MAX) Handler Batch(BatchRequest) -> BatchResponse;
     [Grantable] sensitive body(BODY_BYTES_MAX) Handler Train(TrainRequest) -> Counts;
     [Grantable] frees Command Forget(ForgetRequest) -> DoneResponse, key(only, "the account's filter");
-    [Grantable, ChangesDefinitions]
+    [Grantable, ChangesDefinitions, Overwrites]
     Command SetLists(SetListsRequest) -> DoneResponse, key(only, "the account's filter");
     [Grantable] Query Read(ReadRequest) -> ReadResponse, key(only, "the account's filter");
     internal sensitive Command Learn(LearnRequest) -> Counts, key(only, "the account's filter");

@@ -4,7 +4,7 @@ use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { thumbnail since(Format::V4) [BuiltIn]:
-    Handler Screenshot(ScreenshotRequest) -> ScreenshotResponse;
+    [ContactsAnyServer] Handler Screenshot(ScreenshotRequest) -> ScreenshotResponse;
 }
 
 /// No URL was given.

@@ -5,7 +5,7 @@ use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
 endpoints! { tunnel since(Format::V4) [BuiltIn, SpendsMoney]:
-    sensitive body(REQUEST_BYTES_MAX) Handler Send(SendRequest) -> SendResponse;
+    [ContactsAnyServer] sensitive body(REQUEST_BYTES_MAX) Handler Send(SendRequest) -> SendResponse;
 }
 
 /// Neither `url` nor `host` was given.

@@ -41,7 +41,6 @@ fn each_property_selects_its_released_list() {
         (ForWorkers, "actor.Take actor.Commit actor.Rows"),
         (LongPoll, "actor.Take"),
         (PartOfVisit, "app.ReadContent"),
-        (NeedsApproval, "ai"),
         (SignsIn, "user"),
         (SignsInWithoutSecret, "user.SignInAsGuest"),
         (HasTables, "db"),

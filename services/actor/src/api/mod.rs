@@ -28,7 +28,7 @@ use wire::limits::Bound;
 use wire::{Format, Reason, endpoints};
 
 endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
-    [ChangesDefinitions] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
+    [ChangesDefinitions, Overwrites] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
     [Grantable, RunsActor, KeepsResults, Subject("class")] fills(context) Handler Call(CallRequest) -> CallResponse;
     [Grantable, RunsActor, Subject("class")] Handler Send(SendRequest) -> SendResponse;
     [Grantable, RevealsCredentials, RunsActor] reads Stream Watch(WatchRequest) -> Update;
@@ -49,7 +49,7 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     [Grantable] Gather Classes(ClassesRequest) -> ClassesResponse, page(classes: Class, 100..1000);
     [Grantable, RevealsCredentials]
     sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| class_id(&r.class), "class");
-    [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
     [ChangesDefinitions]
     frees Command DeleteClass(DeleteClassRequest) -> DeleteResponse, key(|r: &DeleteClassRequest| class_id(&r.class), "class");
     [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| class_id(&r.class), "class");

@@ -23,7 +23,7 @@ use wire::{Bytes, Format, Rfc3339, api_types, endpoints};
 endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
     since(Format::V4) {
         [RevealsCredentials, ChangesDefinitions] sensitive Handler Run(RunRequest) -> RunResponse;
-        [ChangesDefinitions] sensitive Handler Update(UpdateRequest) -> UpdateResponse;
+        [ChangesDefinitions, Overwrites] sensitive Handler Update(UpdateRequest) -> UpdateResponse;
         [Grantable, RevealsCredentials] sensitive reads Handler Get(GetRequest) -> GetResponse;
         [Grantable, RevealsCredentials] sensitive reads Handler Status(StatusRequest) -> StatusResponse;
         [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
@@ -33,11 +33,11 @@ endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
         [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
         [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
         [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-        [ChangesDefinitions]
+        [ChangesDefinitions, Overwrites]
         Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
         [Grantable]
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
+        [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
     since(Format::V5) {
         [ChangesDefinitions] Handler AddDomain(AddDomainRequest) -> AddDomainResponse;

@@ -11,17 +11,17 @@ use wire::limits::Bound;
 use wire::{Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { cron [BuiltIn]:
-    [RevealsCredentials, ChangesDefinitions]
+    [RevealsCredentials, ChangesDefinitions, Overwrites]
     sensitive Command Schedule(ScheduleRequest) -> ScheduleResponse, key id or new;
     [Grantable, ChangesDefinitions] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    [Grantable] Gather Jobs(JobsRequest) -> JobsResponse, page(jobs: Job, 100..1000);
+    [Grantable, RevealsCredentials] Gather Jobs(JobsRequest) -> JobsResponse, page(jobs: Job, 100..1000);
     [Grantable] Query Runs(RunsRequest) -> RunsResponse, key id;
     [Grantable] Command Trigger(TriggerRequest) -> TriggerResponse, key id;
     [Grantable, ChangesDefinitions] Command Pause(PauseRequest) -> PauseResponse, key id;
     [Grantable, ChangesDefinitions] Command Resume(ResumeRequest) -> ResumeResponse, key id;
     [RevealsCredentials, ChangesDefinitions]
     since(wire::Format::V4) sensitive Command Create(CreateRequest) -> ScheduleResponse, key id or new;
-    [Grantable, RevealsCredentials, ChangesDefinitions]
+    [Grantable, RevealsCredentials, ChangesDefinitions, Overwrites]
     since(wire::Format::V4) sensitive Command RotateSecret(RotateSecretRequest) -> ScheduleResponse, key id;
     internal Command Fire(FireRequest) -> Nothing, key id;
     internal Command Delivered(DeliveredRequest) -> Nothing, key id;

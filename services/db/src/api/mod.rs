@@ -47,11 +47,11 @@ use wire::{Format, JsonObject, Reason, api_types, endpoints};
 endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     [Grantable, NeedsEdition, ExtensionsNeed("Read")] Handler Create(CreateRequest) -> CreateResponse;
     [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
-    [Grantable, NeedsEdition, ExtensionsNeed("Read")] Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, NeedsEdition, ExtensionsNeed("Read"), Overwrites] Handler Update(UpdateRequest) -> UpdateResponse;
     [Grantable, NeedsEdition, ExtensionsNeed("Read")] frees Handler Delete(DeleteRequest) -> DeleteResponse;
     [Grantable] frees Handler Truncate(TruncateRequest) -> TruncateResponse;
     [Grantable] reads Handler Count(CountRequest) -> CountResponse;
-    [Grantable, ChangesDefinitions, AuditedRestoreStep]
+    [Grantable, ChangesDefinitions, AuditedRestoreStep, Overwrites]
     Command RenameTable(RenameTableRequest) -> RenameTableResponse, key(directory, "the caller's tables");
     [Grantable, RestoreStep]
     Query ListTables(ListTablesRequest) -> ListTablesResponse, key(directory, "the caller's tables");
@@ -62,14 +62,15 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     [Grantable] reads Handler Explain(ExplainRequest) -> ExplainResponse;
     [Grantable, ChangesDefinitions] Handler CreateIndex(CreateIndexRequest) -> CreateIndexResponse;
     [Grantable, ChangesDefinitions] frees Handler DropIndex(DropIndexRequest) -> DropIndexResponse;
-    [Grantable, ChangesDefinitions] Handler ConfigureTable(ConfigureTableRequest) -> ConfigureTableResponse;
+    [Grantable, ChangesDefinitions, Overwrites] Handler ConfigureTable(ConfigureTableRequest) -> ConfigureTableResponse;
     [Grantable] reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
     [Grantable] reads Stream Watch(WatchRequest) -> Change;
 
     since(Format::V4) {
-        [ChangesDefinitions] frees Handler SetRules(SetRulesRequest) -> SetRulesResponse;
+        [ChangesDefinitions, Overwrites] frees Handler SetRules(SetRulesRequest) -> SetRulesResponse;
         [Grantable] reads Handler ReadRules(ReadRulesRequest) -> Rules;
-        [Grantable, ChangesDefinitions] Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
+        [Grantable, ChangesDefinitions, Overwrites]
+        Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
         [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
     }
 
@@ -144,7 +145,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
 
     // The endpoints for databases, which hold several tables.
     since(Format::V5) {
-        [ChangesDefinitions, Destroys]
+        [ChangesDefinitions, Destroys, Overwrites]
         settles Command SetSchema(SetSchemaRequest) -> SetSchemaResponse, key(of_database, "database");
         [Grantable, Destroys, Subject("database"), NeedsEdition, ExtensionsNeed("Read")]
         Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
@@ -197,7 +198,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         [RestoreStep] internal reads Handler ListOrphans(ListOrphansRequest) -> Orphans;
         [Grantable, ChangesDefinitions]
         Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
-        [Grantable, Destroys]
+        [Grantable, Destroys, Overwrites]
         Command Import(ImportRequest) -> ImportResponse, key(of_database, "database");
         internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
     }

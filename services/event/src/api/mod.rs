@@ -37,7 +37,7 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
     [Grantable] frees Command Ack(AckRequest) -> AckResponse, key topic;
     [Grantable] Command Nack(NackRequest) -> NackResponse, key topic;
     [Grantable] Gather Topics(TopicsRequest) -> TopicsResponse, page(topics: Topic, 100..1000);
-    [Grantable] Query Groups(GroupsRequest) -> GroupsResponse, key topic;
+    [Grantable, RevealsCredentials] Query Groups(GroupsRequest) -> GroupsResponse, key topic;
     [Grantable, ChangesDefinitions] frees Command Delete(DeleteRequest) -> DeleteResponse, key topic;
 
     extends(PublishRequest) Command PublishV2(PublishV2Request) -> PublishResponse, key topic;
@@ -48,13 +48,13 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
     extends(GroupsRequest) Query GroupsV2(GroupsV2Request) -> GroupsV2Response, key topic;
 
     since(Format::V4) {
-        [Grantable, ChangesDefinitions]
+        [Grantable, ChangesDefinitions, Overwrites]
         Command ConfigureGroup(ConfigureGroupRequest) -> ConfigureGroupResponse, key topic;
         [Grantable, ChangesDefinitions] frees Command DeleteGroup(DeleteGroupRequest) -> DeleteResponse, key topic;
         [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse, key topic;
         [Grantable] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts, key topic;
         [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
-        [RevealsCredentials, ChangesDefinitions]
+        [RevealsCredentials, ChangesDefinitions, Overwrites]
         sensitive Command SetWebhook(SetWebhookRequest) -> SetWebhookResponse, key topic;
         [Grantable, ChangesDefinitions] frees Command DeleteWebhook(DeleteWebhookRequest) -> DeleteResponse, key topic;
     }

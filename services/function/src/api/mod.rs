@@ -24,9 +24,10 @@ use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs, StartsWork]:
     since(Format::V4) {
-        [RevealsCredentials, ChangesDefinitions]
+        [RevealsCredentials, ChangesDefinitions, Overwrites]
         sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
-        [ChangesDefinitions] sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+        [ChangesDefinitions, Overwrites]
+        sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
         [Grantable, RunsFunction, KeepsResults, Subject("name")]
         body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
         [Grantable, RevealsCredentials]
@@ -40,11 +41,11 @@ endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs,
         [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
         [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
         [Grantable] reads Stream Tail(TailRequest) -> LogLine;
-        [ChangesDefinitions]
+        [ChangesDefinitions, Overwrites]
         Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
         [Grantable]
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
+        [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
     [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 

@@ -15,7 +15,7 @@ pub use rules::*;
 pub use service_support_picture::{BAD_DATA_URL, BAD_FORMAT, TOO_LARGE, UNRECOGNISED};
 
 endpoints! { image [BuiltIn, HasFileRules]:
-    [Grantable, RevealsCredentials, FetchesUrl("url")]
+    [Grantable, RevealsCredentials, FetchesUrl("url"), Overwrites]
     body(BODY_BYTES_MAX) Handler Upload(UploadRequest) -> UploadResponse;
     extends(UploadRequest) body(BODY_BYTES_MAX) Handler UploadV2(UploadV2Request) -> UploadResponse;
     [Grantable, RevealsCredentials, FetchesUrl("url")]
@@ -28,7 +28,7 @@ endpoints! { image [BuiltIn, HasFileRules]:
     [Grantable, RevealsCredentials] reads Handler List(ListRequest) -> ListResponse;
     extends(ListRequest) reads Handler ListV2(ListV2Request) -> ListResponse;
     [Grantable, RevealsCredentials] Handler Link(LinkRequest) -> LinkResponse;
-    [ChangesDefinitions]
+    [ChangesDefinitions, Overwrites]
     since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
     [Grantable]
     since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");

@@ -9,8 +9,8 @@ use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 endpoints! { rss since(Format::V4) [BuiltIn]:
     [ChangesDefinitions] settles Command Add(AddRequest) -> AddResponse, key name;
     [Grantable, ChangesDefinitions] frees Command Remove(RemoveRequest) -> RemoveResponse, key name;
-    [Grantable] reads Handler Feed(FeedRequest) -> FeedResponse;
-    [Grantable] Gather List(ListRequest) -> ListResponse, page(feeds: Feed, 1000..1000);
+    [Grantable, RevealsCredentials] reads Handler Feed(FeedRequest) -> FeedResponse;
+    [Grantable, RevealsCredentials] Gather List(ListRequest) -> ListResponse, page(feeds: Feed, 1000..1000);
     internal Command Count(CountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
     internal frees Command Uncount(UncountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
     internal frees Command UndoAdd(UndoAddRequest) -> Nothing, key name;

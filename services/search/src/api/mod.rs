@@ -15,19 +15,19 @@ use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
 endpoints! { search [BuiltIn, InPackages, HasIndexRules]:
-    [Grantable] Command Index(IndexRequest) -> IndexResponse, key index;
+    [Grantable, Overwrites] Command Index(IndexRequest) -> IndexResponse, key index;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key index;
     [Grantable] Query Search(SearchRequest) -> SearchResponse, key index;
     [Grantable, ChangesDefinitions] Command CreateIndex(CreateIndexRequest) -> CreateIndexResponse, key index;
     [Grantable, ChangesDefinitions] frees Command DeleteIndex(DeleteIndexRequest) -> DeleteIndexResponse, key index;
-    [Grantable] Command IndexMany(IndexManyRequest) -> IndexManyResponse, key index;
+    [Grantable, Overwrites] Command IndexMany(IndexManyRequest) -> IndexManyResponse, key index;
     [Grantable] Gather ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
 
     since(Format::V4) {
-        [Grantable, ChangesDefinitions]
+        [Grantable, ChangesDefinitions, Overwrites]
         Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
         [Grantable] Query DescribeIndex(DescribeIndexRequest) -> DescribeIndexResponse, key index;
-        [ChangesDefinitions] Command SetRules(SetRulesRequest) -> SetRulesResponse, key index;
+        [ChangesDefinitions, Overwrites] Command SetRules(SetRulesRequest) -> SetRulesResponse, key index;
         [Grantable] Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key index;
 
         extends(SearchRequest) reads Handler SearchV2(SearchV2Request) -> SearchResponse;

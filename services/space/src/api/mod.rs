@@ -17,17 +17,17 @@ use wire::{Bytes, Format, Reason, Rfc3339, endpoints};
 
 endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]:
     [Grantable] body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
-    [Grantable] body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, Overwrites] body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key name;
     [Grantable] reads Handler List(ListRequest) -> ListResponse;
     [Grantable, RestoreStep] Query Head(HeadRequest) -> HeadResponse, key name;
     [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
     [Grantable, RevealsCredentials] sensitive Query Download(DownloadRequest) -> DownloadResponse, key name;
-    [Grantable, RevealsCredentials] sensitive Command Upload(UploadRequest) -> UploadResponse, key name;
-    [Grantable] Handler Copy(CopyRequest) -> CreateResponse;
-    [Grantable, Destroys] Handler Move(MoveRequest) -> CreateResponse;
+    [Grantable, RevealsCredentials, Overwrites] sensitive Command Upload(UploadRequest) -> UploadResponse, key name;
+    [Grantable, Overwrites] Handler Copy(CopyRequest) -> CreateResponse;
+    [Grantable, Destroys, Overwrites] Handler Move(MoveRequest) -> CreateResponse;
     [Grantable] frees Handler DeleteMany(DeleteManyRequest) -> DeleteResponse;
-    [ChangesDefinitions]
+    [ChangesDefinitions, Overwrites]
     since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
     [Grantable]
     since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");

@@ -39,14 +39,14 @@ use wire::{Reason, endpoints};
 endpoints! { user [BuiltIn, SignsIn]:
     [Grantable] sensitive Handler Create(CreateRequest) -> AccountResponse;
     [Grantable] reads Handler Read(ReadRequest) -> AccountResponse;
-    [Grantable] settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
+    [Grantable, Overwrites] settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
     [Grantable] frees settles Command Delete(DeleteRequest) -> Done, key(|r: &DeleteRequest| of_id(&r.id), "id");
     [Grantable] Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
     [Grantable, RestoreStep]
     Command Suspend(SuspendRequest) -> Done, key(|r: &SuspendRequest| of_id(&r.user_id), "user_id");
     [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
 
-    [Grantable] sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
+    [Grantable, Overwrites] sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
     [Grantable, RevealsCredentials] sensitive Handler Login(LoginRequest) -> LoginResponse;
     [Grantable]
     frees sensitive Command Logout(LogoutRequest) -> Done, key(|r: &LogoutRequest| of_token(&r.session_id), "the session's user");
@@ -62,14 +62,14 @@ endpoints! { user [BuiltIn, SignsIn]:
     sensitive Command EnrollTotp(EnrollTotpRequest) -> EnrollResponse, key(|r: &EnrollTotpRequest| of_id(&r.user_id), "user_id");
     [Grantable]
     sensitive Command VerifyTotp(VerifyTotpRequest) -> VerifyResponse, key(|r: &VerifyTotpRequest| of_id(&r.user_id), "user_id");
-    [Grantable]
+    [Grantable, Overwrites]
     frees Command DisableTotp(DisableTotpRequest) -> Done, key(|r: &DisableTotpRequest| of_id(&r.user_id), "user_id");
 
     [Grantable, SpendsMoney] Handler SendVerificationEmail(SendVerificationEmailRequest) -> Done;
     [Grantable]
     sensitive Command VerifyEmail(VerifyEmailRequest) -> Done, key(|r: &VerifyEmailRequest| of_token(&r.token), "the token's user");
     [Grantable, SpendsMoney] Handler SendPasswordResetEmail(SendPasswordResetEmailRequest) -> Done;
-    [Grantable] sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
+    [Grantable, Overwrites] sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
     [Grantable, SpendsMoney] Handler SendMagicLink(SendMagicLinkRequest) -> Done;
     [Grantable, RevealsCredentials]
     sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
@@ -82,14 +82,14 @@ endpoints! { user [BuiltIn, SignsIn]:
         [Grantable, RevealsCredentials] sensitive Handler SignIn(SignInRequest) -> SignInResponse;
         [Grantable, RevealsCredentials] sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
 
-        [ChangesDefinitions]
+        [ChangesDefinitions, Overwrites]
         Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
         [Grantable]
         Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
         extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
         extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
 
-        [ChangesDefinitions] sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+        [ChangesDefinitions, Overwrites] sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
         [Grantable]
         Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
         [ChangesDefinitions]
@@ -99,7 +99,7 @@ endpoints! { user [BuiltIn, SignsIn]:
     }
 
     since(Format::V5) {
-        [ChangesDefinitions]
+        [ChangesDefinitions, Overwrites]
         Command SetSignInOptions(SetSignInOptionsRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
         [Grantable]
         Query GetSignInOptions(GetSignInOptionsRequest) -> GetSignInOptionsResponse, key(|_| SETTINGS.into(), "the settings");
@@ -112,7 +112,7 @@ endpoints! { user [BuiltIn, SignsIn]:
         Query ListLinkedProviders(ListLinkedProvidersRequest) -> ListLinkedProvidersResponse, key(|r: &ListLinkedProvidersRequest| of_id(&r.user_id), "user_id");
         [Grantable]
         frees settles Command UnlinkProvider(UnlinkProviderRequest) -> Done, key(|r: &UnlinkProviderRequest| of_id(&r.user_id), "user_id");
-        [Grantable] sensitive Handler Import(ImportRequest) -> ImportResponse;
+        [Grantable, Overwrites] sensitive Handler Import(ImportRequest) -> ImportResponse;
     }
 
     since(Format::V6) {
@@ -121,7 +121,7 @@ endpoints! { user [BuiltIn, SignsIn]:
         [NeedsAdmin, RevealsCredentials]
         sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
         internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
-        [Grantable] sensitive Handler SetPassword(SetPasswordRequest) -> Done;
+        [Grantable, Overwrites] sensitive Handler SetPassword(SetPasswordRequest) -> Done;
         internal sensitive Command StorePassword(StorePasswordRequest) -> Done, key key;
     }
 

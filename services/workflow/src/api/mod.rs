@@ -21,12 +21,12 @@ use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Format, Json, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsWork, KeepsResults, StoresIn("actor")]:
-    [ChangesDefinitions] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
+    [ChangesDefinitions, Overwrites] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
     [Grantable, RunsWorkflow, Subject("name")] Handler Start(StartRequest) -> StartResponse;
     [Grantable, RunsWorkflow, Subject("name")] Handler Signal(SignalRequest) -> SignalResponse;
     [Grantable] reads Handler Status(StatusRequest) -> StatusResponse;
     [Grantable] reads Handler List(ListRequest) -> ListResponse;
-    [Grantable, RunsWorkflow] frees Handler Cancel(CancelRequest) -> CancelResponse;
+    [Grantable, RunsWorkflow, Overwrites] frees Handler Cancel(CancelRequest) -> CancelResponse;
     [Grantable, RunsWorkflow] Handler Retry(RetryRequest) -> RetryResponse;
     [Grantable] frees Handler Delete(DeleteRequest) -> DeleteResponse;
     [Grantable] reads Handler Workflows(WorkflowsRequest) -> WorkflowsResponse;
@@ -34,7 +34,7 @@ endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsW
     [Grantable] reads Handler Logs(LogsRequest) -> LogsResponse;
     [ChangesDefinitions] frees Handler DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse;
     extends(CancelRequest) since(Format::V6) frees Handler CancelV2(CancelV2Request) -> CancelResponse;
-    [ChangesDefinitions] since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [ChangesDefinitions, Overwrites] since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
     [Grantable, RunsWorkflow] since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
     [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
     [Grantable, RunsWorkflow, NeverEmpty("id")] since(Format::V7) Handler Upgrade(UpgradeRequest) -> UpgradeResponse;
