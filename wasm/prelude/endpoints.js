@@ -20,7 +20,9 @@ export function checkEndpoints(exports, names = "") {
 /** Responds with the handler's reply, or with the status 400 and its refusal. @param {any} exports @param {string} body */
 export async function answerEndpoint(exports, body) {
   if (body[0] !== "[") throw new TypeError("this function serves a package: call its endpoints instead");
-  const [name, request, user] = JSON.parse(body);
+  // `caller` is `false` for a visitor, and `null` for an ordinary token.
+  const [name, request, caller] = JSON.parse(body);
+  const user = caller || null;
   if (typeof exports?.[name] !== "function") throw new TypeError(`main does not export ${name}`);
   try {
     const reply = (await exports[name](request, { user })) ?? {};
@@ -32,7 +34,7 @@ export async function answerEndpoint(exports, body) {
   } catch (/** @type {any} */ error) {
     if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
     // The actor's text was not written for end users.
-    if (actorRefusals.has(error)) return refuse(error.reason, user ? error.reason : error.detail);
+    if (actorRefusals.has(error)) return refuse(error.reason, caller === null ? error.detail : error.reason);
     throw error;
   }
 }

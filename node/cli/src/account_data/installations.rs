@@ -10,7 +10,7 @@ use wire::error::reasons::BAD_FIELD;
 /// The names of installations, by their ids.
 pub type Installations = BTreeMap<String, String>;
 
-/// Returns the installations of `host`, except those that are being erased.
+/// Returns the installations of `host`, except those that are being erased. A project's endpoints have no rows.
 pub async fn list(client: &Client, host: &str) -> Result<Installations, Failure> {
     if super::active_format(client).await? < wire::Format::V6 {
         return Ok(Installations::new());
@@ -21,6 +21,7 @@ pub async fn list(client: &Client, host: &str) -> Result<Installations, Failure>
         listed => found(listed)?.unwrap_or_default(),
     };
     let kept = items(&listed["installations"]).iter().filter(|one| one["status"] != service_package::ERASING);
+    let kept = kept.filter(|one| one["project"] != true);
     Ok(kept.map(|one| (text(&one["id"]).into(), text(&one["name"]).into())).collect())
 }
 

@@ -1,5 +1,4 @@
-//! The part of `commons types` that describes the endpoints of the project's installations, or its own if it is a
-//! package.
+//! The part of `commons types` that describes the project's own endpoints and those of its installations.
 
 use super::Result;
 use super::adapters::TOOLS;
@@ -28,6 +27,8 @@ struct Endpoint {
 #[derive(Default)]
 pub struct EndpointTypes {
     installations: BTreeMap<String, Vec<Endpoint>>,
+    /// The name of the project's own endpoints, if it has any.
+    own: Option<String>,
     /// What the project needs of its host, if it is a package.
     needs: Option<Vec<String>>,
 }
@@ -35,13 +36,16 @@ pub struct EndpointTypes {
 impl EndpointTypes {
     /// Reads the interfaces. `taken` holds the names of the project's other types.
     pub fn of(file: &File, mut taken: Vec<String>) -> Result<EndpointTypes> {
-        let packages = match file.is_package() {
-            true => vec![(UNDER_TEST.to_string(), Package::read(&TOOLS, &file.folder)?)],
-            false => Package::installed(&TOOLS, file)?,
+        let own = if file.is_package() {
+            Some((UNDER_TEST.to_string(), Package::read(&TOOLS, &file.folder)?))
+        } else {
+            let api = Package::of_project(file).map_err(|mistakes| Failure::Usage(mistakes[0].to_string()))?;
+            api.map(|api| (file.root.api.name.cloned(), api))
         };
-        let mut all = EndpointTypes::default();
-        for (installation, package) in packages {
-            let start = if file.is_package() { String::new() } else { pascal_case(&installation) };
+        let mut all = EndpointTypes { own: own.as_ref().map(|(name, _)| name.clone()), ..EndpointTypes::default() };
+        for (installation, package) in Package::installed(&TOOLS, file)?.into_iter().chain(own) {
+            let start =
+                if all.own.as_ref() == Some(&installation) { String::new() } else { pascal_case(&installation) };
             let endpoints = all.installations.entry(installation).or_default();
             for (name, declared) in &package.endpoints {
                 let bad = |why: &str| Failure::Usage(package.file.mistake(&["endpoints".into(), name.clone()], why));
@@ -63,8 +67,8 @@ impl EndpointTypes {
         Ok(all)
     }
 
-    pub fn is_package(&self) -> bool {
-        self.needs.is_some()
+    pub fn has_handlers(&self) -> bool {
+        self.own.is_some()
     }
 
     /// Returns the schemas of the requests and replies by the names of their types, for the document's `$defs`.
@@ -97,11 +101,17 @@ impl EndpointTypes {
                 out += &format!("export type {prefix}Response = {};\n", root_type(&declared.response, None));
                 out += &format!("export type {prefix}Reason = {};\n", type_of(&reasons));
                 let (about, method) = (comment(&declared.summary), method_name(name));
-                installations +=
-                    &format!("    {about}{method}: {{ request: {prefix}Request; response: {prefix}Response }};\n");
-                let received = root_type(&declared.request, Some(Defaults::Filled));
-                handlers +=
-                    &format!("  {about}{name}: import(\"commons-client\").Handler<{received}, {prefix}Response>;\n");
+                let (stream, handler) =
+                    if declared.stream { ("; stream: true", "StreamHandler") } else { ("", "Handler") };
+                installations += &format!(
+                    "    {about}{method}: {{ request: {prefix}Request; response: {prefix}Response{stream} }};\n"
+                );
+                if self.own.as_ref() == Some(installation) {
+                    let received = root_type(&declared.request, Some(Defaults::Filled));
+                    handlers += &format!(
+                        "  {about}{name}: import(\"commons-client\").{handler}<{received}, {prefix}Response>;\n"
+                    );
+                }
             }
             installations += "  };\n";
         }
@@ -114,7 +124,7 @@ impl EndpointTypes {
                     &format!("  {}: {{ [method: string]: {{ request: object; response: any }} }};\n", json!(service));
             }
         }
-        if self.is_package() {
+        if self.has_handlers() {
             out += &format!(
                 "\n/** The function that `main` exports for each endpoint. */\nexport interface Handlers {{\n{handlers}}}\n"
             );

@@ -21,7 +21,7 @@ const GLOBALS: [(&str, &str, &str); 2] = [
     ),
 ];
 
-/// A package reads its settings from `process.env`. In this form, the declaration merges with that of `@types/node`.
+/// Deployed code reads its settings from `process.env`. In this form, the declaration merges with that of `@types/node`.
 const PROCESS: &str = "  namespace NodeJS {
     interface ProcessEnv extends globalThis.Record<string, string | undefined> {}
     interface Process { env: ProcessEnv }
@@ -40,7 +40,7 @@ pub fn declarations(project: &File) -> String {
             None => out += &format!("  /** {description} */\n  const {name}: {type_name};\n"),
         }
     }
-    if project.is_package() && !sources.iter().any(|(_, text)| declares(text, "process")) {
+    if !sources.iter().any(|(_, text)| declares(text, "process")) {
         out += PROCESS;
     }
     out

@@ -102,7 +102,8 @@ impl Project {
                 _ => {}
             }
         }
-        for table in project.tables.iter_mut().filter(|table| file.is_package() && table.type_name == "Handlers") {
+        let has_handlers = file.root.endpoints.is_given();
+        for table in project.tables.iter_mut().filter(|table| has_handlers && table.type_name == "Handlers") {
             table.type_name.push('_');
         }
         let taken =
@@ -217,7 +218,7 @@ impl Project {
         out += &exports("Workflows", "typeof ", &self.workflows);
         out += "}\n";
         out += &self.endpoints.typescript();
-        let can_refuse = !self.actors.is_empty() || !self.workflows.is_empty() || self.endpoints.is_package();
+        let can_refuse = !self.actors.is_empty() || !self.workflows.is_empty() || self.endpoints.has_handlers();
         let members = if self.edition > Edition::E2026 { ACTOR_CLEAR } else { "" };
         let actor = include_str!("actor.d.ts.txt").replace("MEMBERS_OF_EDITION", members);
         let globals = [

@@ -43,7 +43,7 @@ fn stamps(folder: &Path, environment: Option<&str>) -> Stamps {
     let root =
         File::read(folder).and_then(|file| file.in_environment(environment)).map(|file| file.root).unwrap_or_default();
     let folders = root.apps.values().filter_map(|app| app.folder.typed());
-    for path in root.scripts().filter_map(|code| code.file.typed()).chain(folders) {
+    for path in root.scripts().filter_map(|code| code.file.typed()).chain(root.api.main.typed()).chain(folders) {
         add(&mut stamps, &folder.join(path), &|_| true);
     }
     stamps

@@ -25,6 +25,8 @@ pub struct InstallationState {
     pub id: String,
     pub status: String,
     pub grants: Vec<String>,
+    #[serde(default)]
+    pub project: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -39,6 +41,8 @@ pub struct Install {
     #[serde(skip_serializing_if = "Option::is_none")]
     grants: Option<Vec<String>>,
     breaking: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    project: bool,
 }
 
 #[derive(Serialize)]
@@ -51,7 +55,12 @@ pub struct DryRun {
 impl Install {
     /// The planner decides on breaking changes under the account's lock, so the cluster need not.
     pub fn new(name: &str, interface: &Interface, grants: Option<Vec<String>>) -> Install {
-        Install { name: name.into(), interface: interface.clone(), grants, breaking: true }
+        Install { name: name.into(), interface: interface.clone(), grants, breaking: true, project: false }
+    }
+
+    /// Returns the request that prepares a project's own endpoints.
+    pub fn of_project(name: &str, interface: &Interface) -> Install {
+        Install { project: true, ..Install::new(name, interface, None) }
     }
 
     pub fn dry_run(self) -> DryRun {

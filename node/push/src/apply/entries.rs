@@ -58,6 +58,7 @@ pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::Provider => api.write(settings::SET_PROVIDER, Both(entry.id(), entry.spec.provider().clone())).map(drop),
         Kind::Spam => api.write(settings::SET_SPAM, entry.spec.to_object()).map(drop),
         Kind::Installation => installation::activate(api, entry),
+        Kind::Api => installation::set_api(api, entry),
         Kind::Function => deploy::function(api, entry),
         Kind::Actor => api.write(code::DEPLOY_CLASS, Both(entry.id(), deploy::request(entry).into())).map(drop),
         Kind::Workflow => {
@@ -75,7 +76,7 @@ fn remove(api: &Writer, entry: &mut Entry) -> Result<()> {
     match entry.kind {
         Kind::Group => api.write(event::DELETE_GROUP, ByGroup::new(&entry.name[0], &entry.name[1])).map(drop),
         Kind::Provider => api.write(settings::DELETE_PROVIDER, entry.id()).map(drop),
-        Kind::Installation => api.write(package::REMOVE, entry.id()).map(drop),
+        Kind::Installation | Kind::Api => api.write(package::REMOVE, entry.id()).map(drop),
         Kind::Function => api.write(code::FUNCTION.delete, entry.id()).map(drop),
         Kind::Actor => api.write(code::DELETE_CLASS, entry.id()).map(drop),
         Kind::Workflow => api.write(code::DELETE_WORKFLOW, entry.id()).map(drop),

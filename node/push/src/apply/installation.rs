@@ -43,6 +43,16 @@ pub fn activate(api: &Writer, entry: &mut Entry) -> Result<()> {
     grant(api, entry, new.grants.cloned())
 }
 
+/// Creates a project's own endpoints, or switches their interface.
+pub fn set_api(api: &Writer, entry: &Entry) -> Result<()> {
+    let (name, interface) = (&entry.name[0], entry.spec.api());
+    if entry.live.is_none() {
+        store::note(api, &entry.note)?;
+        api.write(package::PREPARE, Install::of_project(name, interface))?;
+    }
+    api.write(package::ACTIVATE, Install::new(name, interface, None)).map(drop)
+}
+
 pub fn delete_unused_copies(inside: &Writer, step: &Step) -> Result<()> {
     stored::unused_copies(inside, &step.declared.secrets)?.iter().try_for_each(|key| store::delete(inside, key))
 }

@@ -30,11 +30,12 @@ impl Account {
         let (notes, empty) = (stored::notes::<Note>(api)?, Rehearsal::start(api.tools, &api.runtime, &[]).api);
         let (mut files, mut warnings) = (Files::new(), vec![]);
         let apps = api.list(code::APP.list, Nothing {})?;
-        let is_denied = notes.iter().any(|note| note.kind == Kind::Installation.id()) && lacks_package_scope(api);
+        let needs_scope = |kind: &str| [Kind::Installation.id(), Kind::Api.id()].contains(&kind);
+        let is_denied = notes.iter().any(|note| needs_scope(&note.kind)) && lacks_package_scope(api);
         if is_denied {
             warnings.push("the installations are left out, because the token lacks the scope package".to_string());
         }
-        let kinds = Kind::ALL.into_iter().filter(|kind| !is_denied || *kind != Kind::Installation);
+        let kinds = Kind::ALL.into_iter().filter(|kind| !is_denied || !needs_scope(kind.id()));
         let mut entries = read(api, kinds.collect(), &notes, &empty, &mut files)?;
         let edition = take_edition(&mut entries, &mut warnings);
         for entry in &mut entries {
@@ -52,7 +53,8 @@ impl Account {
             [] | [_] => {}
             _ => warnings.push("the file merges several projects, so push it only to another account".into()),
         }
-        files.insert(file::NAME.into(), (text + &edition + &sections(entries)).into());
+        let endpoints = pull_package::take_api(&mut entries, &mut warnings);
+        files.insert(file::NAME.into(), (text + &edition + &endpoints + &sections(entries)).into());
         Ok((files, warnings))
     }
 }

@@ -1,13 +1,15 @@
-//! Turns what a pull has read inside an installation back into a package and its installer's entry.
+//! Turns what a pull has read inside an installation back into a package and its installer's entry, and a
+//! project's endpoints back into `[api]`.
 
 use crate::document::{Document, Field, Map, to_value};
 use crate::model::file::ServiceOptions;
+use crate::model::kind::Kind;
 use crate::model::notes::Declared;
 use crate::model::package::COPY_PREFIX;
-use crate::model::spec::{Installation, Spec};
+use crate::model::spec::{Installation, Interface, Spec};
 use crate::model::step::Entry;
 use crate::model::{diff, render};
-use service_package::MAIN_EXPORTS_VARIABLE;
+use service_package::{MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, project_of};
 use service_support_guest::settings::SECRET_PREFIX;
 
 /// Gives `entry` the keys of `[services.NAME]`, and takes `main` and the shared variables out of the `inner` entries.
@@ -39,13 +41,54 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
         summary: interface.summary.clone(),
         main: main.file,
         needs: grants,
+        workers: interface.workers.clone(),
         env: env.into(),
         timeout: main.timeout,
         memory: main.memory,
         ..ServiceOptions::default()
     };
+    sections("service", &service, &interface)
+}
+
+/// Takes the endpoints of projects and their functions out of `entries`. Returns the sections of those that were
+/// deployed last, because a file has only one `[api]`.
+pub(super) fn take_api(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> String {
+    let interfaces = Vec::from_iter(entries.extract_if(.., |entry| entry.kind == Kind::Api));
+    let is_main =
+        |entry: &mut Entry| *entry.spec.code().entrypoint == MAIN_ENTRYPOINT && project_of(&entry.name[0]).is_some();
+    let mut functions = Vec::from_iter(entries.extract_if(.., is_main));
+    functions.sort_by_key(|entry| entry.live.as_ref().map(|live| live.deployment.created.clone()));
     let mut text = String::new();
-    add_section(&mut text, &["service".into()], &service);
+    for function in functions.iter().rev() {
+        let name = project_of(&function.name[0]).unwrap_or_default();
+        match interfaces.iter().find(|entry| entry.name[0] == name) {
+            Some(entry) if text.is_empty() => text = api_sections(name, function, entry.old().api()),
+            Some(_) => warnings.push(format!("api.{name} is left out, because a file has only one [api]")),
+            None => warnings.push(format!("api.{name} is left out, because its endpoints cannot be read")),
+        }
+    }
+    text
+}
+
+fn api_sections(name: &str, function: &Entry, interface: &Interface) -> String {
+    let mut main = function.spec.code().clone();
+    main.env.edit().shift_remove(MAIN_EXPORTS_VARIABLE);
+    let api = ServiceOptions {
+        name: name.to_string().into(),
+        summary: interface.summary.clone(),
+        main: main.file,
+        scopes: main.scopes,
+        env: main.env,
+        timeout: main.timeout,
+        memory: main.memory,
+        ..ServiceOptions::default()
+    };
+    sections("api", &api, interface)
+}
+
+fn sections(table: &str, service: &ServiceOptions, interface: &Interface) -> String {
+    let mut text = String::new();
+    add_section(&mut text, &[table.into()], service);
     for (name, endpoint) in interface.endpoints.iter() {
         add_section(&mut text, &["endpoints".into(), name.clone()], endpoint);
     }

@@ -15,7 +15,7 @@ use crate::model::file::File;
 use crate::model::history::{History, Release, Status};
 use crate::model::kind::Kind;
 use crate::model::migration::{Migration, MigrationCode};
-use crate::model::project::Options;
+use crate::model::project::{Options, Project};
 use crate::model::step::{Action, Plan, Step};
 use crate::plan::{self, access};
 use crate::read::{self, checkout};
@@ -123,6 +123,7 @@ impl Pusher<'_> {
         let rehearsal = Rehearsal::start(api.tools, &api.runtime, &options.scopes);
         let project = read::content::project(api.tools, self.file, options)?;
         self.check_cluster(project.newest_edition())?;
+        self.check_endpoints(&project)?;
         let account = Fetcher { api, empty: &rehearsal.api, options }.for_push(&project)?;
         let plan = plan::push::plan(&project, &account, options, &rehearsal)?;
         drop(activity);
@@ -148,6 +149,18 @@ impl Pusher<'_> {
             "the project or one of its packages has edition {edition}, which this cluster does not support yet, so \
              nothing was changed. Upgrade every node, or remove the key `edition`"
         )))
+    }
+
+    /// Refuses endpoints whose keys some node would ignore. A cluster names an edition once all its nodes know them.
+    fn check_endpoints(&self, project: &Project) -> Result<()> {
+        if self.me.newest_edition.is_some() || !project.has_newer_endpoints() {
+            return Ok(());
+        }
+        Err(Error::Run(
+            "this cluster does not support [api] or the keys visitors, stream, limit and workers yet, so nothing was \
+             changed. Upgrade every node"
+                .into(),
+        ))
     }
 
     /// Refuses a plan with objections or risks, unless they are overridden.

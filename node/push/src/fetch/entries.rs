@@ -30,7 +30,7 @@ pub fn list(api: &Reader, kind: Kind) -> Result<Vec<Name>> {
         Kind::Provider => return Ok(providers(api)?.into_keys().collect()),
         Kind::Schedule => return Ok(schedules(api)?.into_keys().collect()),
         // This needs no scope `package` in an account without installations.
-        Kind::Installation => stored::notes::<Note>(api)?
+        Kind::Installation | Kind::Api => stored::notes::<Note>(api)?
             .into_iter()
             .filter(|note| note.kind == kind.id())
             .flat_map(|note| note.name)
@@ -58,6 +58,7 @@ pub fn several(api: &Reader, kind: Kind, names: &[Name]) -> Result<Lives> {
         Kind::Function | Kind::Actor | Kind::Workflow | Kind::App => {
             each(names, |name| deployed::read(api, kind, &name[0]))
         }
+        Kind::Api => each(names, |name| own_endpoints(api, &name[0])),
         Kind::Domains => each(names, |name| deployed::domains(api, &name[0])),
         Kind::Schedule => schedules(api).map(among),
     }
@@ -143,6 +144,9 @@ pub fn installation(api: &Reader, name: &str) -> Result<Option<Live>> {
     let Some(StoredInstallation { installation, interface }) = api.find(package::READ, name.into())? else {
         return Ok(None);
     };
+    if installation.project {
+        return Ok(None);
+    }
     let grants = as_set(&installation.grants).into();
     Ok(Some(Live {
         version: Version::Installation(installation.id),
@@ -150,4 +154,10 @@ pub fn installation(api: &Reader, name: &str) -> Result<Option<Live>> {
         is_removed: installation.status == service_package::REMOVED,
         ..Live::of(Installation { grants, interface: interface.into(), ..Installation::default() })
     }))
+}
+
+/// Reads the interface of a project's endpoints. It is empty until their first push has finished.
+fn own_endpoints(api: &Reader, name: &str) -> Result<Option<Live>> {
+    let found = api.find(package::READ, name.into())?.filter(|found| found.installation.project);
+    Ok(found.map(|found| Live::of(found.interface)))
 }

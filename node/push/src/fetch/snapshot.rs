@@ -79,6 +79,10 @@ impl Fetcher<'_> {
             Ok(Content::Package(package)) => {
                 self.add_installation(account, &entry.name[0], package, spec.installation())?
             }
+            _ if entry.kind == Kind::Api => {
+                let request = Install::of_project(&entry.name[0], spec.api()).dry_run();
+                account.compatibility.learn(entry.name[0].clone(), || self.api.read(package::CHECK, request))?;
+            }
             Ok(Content::Site(_)) if spec.code().publishable.is_given() => {
                 let ids = |all: Tokens| all.tokens.into_iter().map(|token| token.id).collect();
                 account.tokens.keep((), || self.api.read(tokens::LIST, Nothing {}).map(ids));

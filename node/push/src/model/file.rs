@@ -25,6 +25,8 @@ documents! {
         test: TestOptions,
         /// This table makes the project a package.
         service: ServiceOptions,
+        /// This table gives any other project endpoints of its own.
+        api: ServiceOptions,
         endpoints: Map<Endpoint>,
         services: Map<Installation>,
         functions: Map<Code>,
@@ -38,9 +40,13 @@ documents! {
     }
 
     pub struct ServiceOptions {
+        /// Only `[api]` has a name and scopes.
+        name: String,
         summary: String,
         /// The script that exports the endpoints.
         main: String,
+        scopes: Vec<String>,
+        workers: bool,
         /// The grants without which the package cannot be installed.
         needs: Vec<String>,
         /// The defaults of its environment variables.
@@ -113,6 +119,11 @@ impl File {
 
     pub fn is_package(&self) -> bool {
         self.root.service.is_given()
+    }
+
+    /// Returns the table that goes with `[endpoints]`, and its key.
+    pub(crate) fn service(&self) -> (&'static str, &ServiceOptions) {
+        if self.is_package() { ("service", &self.root.service) } else { ("api", &self.root.api) }
     }
 
     fn with_environments(self, given: Option<Value>) -> Result<File> {

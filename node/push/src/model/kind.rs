@@ -32,6 +32,8 @@ pub enum Kind {
     /// The grants, secrets and interface of an installed package, whose own entries are the inner steps of its step.
     Installation,
     Function,
+    /// The interface of a project's own endpoints. Their code is a function.
+    Api,
     /// A class of actors. Removing it keeps their state.
     Actor,
     /// Removing a workflow keeps its runs.
@@ -59,7 +61,7 @@ pub(crate) enum Keys {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 17] = [
+    pub const ALL: [Kind; 18] = [
         Kind::Database,
         Kind::Table,
         Kind::Search,
@@ -72,6 +74,7 @@ impl Kind {
         Kind::Spam,
         Kind::Installation,
         Kind::Function,
+        Kind::Api,
         Kind::Actor,
         Kind::Workflow,
         Kind::App,
@@ -110,6 +113,7 @@ impl Kind {
                 &["functions", "*"],
                 &["function.Deploy", "function.Update", "function.Upload", "function.Delete"],
             ),
+            Kind::Api => ("api", &["api", "*"], &["package.Prepare", "package.Activate", "package.Remove"]),
             Kind::Actor => ("actor", &["actors", "*"], &["actor.Deploy", "actor.DeleteClass"]),
             Kind::Workflow => ("workflow", &["workflows", "*"], &["workflow.Deploy", "workflow.DeleteWorkflow"]),
             Kind::App => ("app", &["apps", "*"], &["app.Run", "app.Update", "app.Upload", "app.Delete"]),
@@ -144,7 +148,7 @@ impl Kind {
             Kind::Database => Keys::Listed(&["strict", "lookups", "tables"]),
             Kind::Table => Keys::Listed(&["rules", "indexes", "search", "split_rows", "max_rows", "scan_rows"]),
             Kind::Search => Keys::Listed(&["language", "read", "fields"]),
-            Kind::Files | Kind::Images => Keys::Any,
+            Kind::Files | Kind::Images | Kind::Api => Keys::Any,
             Kind::Group => {
                 Keys::OfRequest { except: &["topic", "group"], more: &["webhook_url", "concurrency", "secret"] }
             }
@@ -230,7 +234,8 @@ impl Kind {
 
     /// Returns whether the service can delete an entry. Any other entry is removed by applying an empty one.
     pub(crate) fn is_deletable(self) -> bool {
-        self.has_code() || matches!(self, Kind::Group | Kind::Provider | Kind::Installation | Kind::Schedule)
+        self.has_code()
+            || matches!(self, Kind::Group | Kind::Provider | Kind::Installation | Kind::Api | Kind::Schedule)
     }
 
     /// Returns the path of an entry in the file.

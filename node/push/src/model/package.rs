@@ -33,6 +33,7 @@ pub(crate) const PACKAGE_KEYS: [&str; 13] = [
     "workflows",
 ];
 
+/// A file that declares endpoints: a package, or a project with `[api]`.
 #[derive(Clone)]
 pub struct Package {
     pub file: File,
@@ -60,8 +61,14 @@ impl Package {
 
     /// Returns the interface in the form in which an account has it.
     pub(crate) fn interface(&self) -> Result<Interface> {
-        let summary = self.file.root.service.summary.cloned().into();
-        let written = Interface { summary, endpoints: self.endpoints.clone().into(), ..Interface::default() };
+        let (_, service) = self.file.service();
+        let summary = service.summary.cloned().into();
+        let written = Interface {
+            summary,
+            workers: service.workers.clone(),
+            endpoints: self.endpoints.clone().into(),
+            ..Interface::default()
+        };
         match serde_json::from_value::<service_package::Interface>(to_value(&written)) {
             Ok(complete) => Ok(Interface::parse(to_value(&complete))),
             Err(why) => invalid(format!("endpoints: {why}")),
@@ -100,11 +107,18 @@ impl Package {
     /// Returns the package as an ordinary project, in which `main` is a function.
     pub(crate) fn as_project(&self) -> File {
         let mut file = self.file.clone();
-        let service = file.root.service.unset();
+        file.root.service.unset();
         file.root.endpoints.unset();
         file.root.name.set(PROJECT.into());
+        file.root.functions.edit().insert(MAIN_FUNCTION.into(), self.main());
+        file
+    }
+
+    /// Returns the entry of the function that serves the endpoints.
+    pub(crate) fn main(&self) -> Code {
+        let (_, service) = self.file.service();
         let exports = as_set(self.endpoints.keys()).join(",");
-        let main = Code {
+        let mut main = Code {
             file: service.main.clone(),
             entrypoint: MAIN_ENTRYPOINT.to_string().into(),
             scopes: vec!["*".to_string()].into(),
@@ -113,8 +127,13 @@ impl Package {
             memory: service.memory.clone(),
             ..Code::default()
         };
-        file.root.functions.edit().insert(MAIN_FUNCTION.into(), main);
-        file
+        // A package gets these from its installer.
+        if !self.file.is_package() {
+            main.scopes = service.scopes.clone();
+            main.env.edit().extend(service.env.cloned());
+            main.private.set(true);
+        }
+        main
     }
 }
 

@@ -6,8 +6,8 @@ use super::migration::MigrationFile;
 use super::notes::Note;
 use super::package::{COPY_PREFIX, Package, host_secrets};
 use super::secrets;
-use super::spec::{Installation, Spec};
-use crate::document::Map;
+use super::spec::{Installation, Interface, Spec};
+use crate::document::{Map, to_value};
 use crate::error::Result;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -40,6 +40,13 @@ pub struct Definition {
     pub(crate) content: Result<Content>,
     /// The installations that its scopes or grants name, and that the file does not list.
     pub(crate) unlisted: Vec<String>,
+}
+
+impl Definition {
+    /// Returns whether the entry is derived from `[api]`, and has no table of its own in the file.
+    pub(crate) fn is_of_api(&self) -> bool {
+        self.kind == Kind::Api || self.path == ["api"]
+    }
 }
 
 #[derive(Clone)]
@@ -110,6 +117,18 @@ impl Project {
             _ => None,
         });
         packages.fold(self.edition(), Edition::max)
+    }
+
+    /// Returns whether the project or one of its packages declares endpoints that older nodes would misread.
+    pub(crate) fn has_newer_endpoints(&self) -> bool {
+        let is_newer = |interface: Interface| {
+            serde_json::from_value::<service_package::Interface>(to_value(&interface))
+                .is_ok_and(|it| it.needs_format_7())
+        };
+        self.entries.iter().any(|entry| match &entry.content {
+            Ok(Content::Package(source)) => source.package.interface().is_ok_and(is_newer),
+            _ => entry.kind == Kind::Api,
+        })
     }
 
     pub(crate) fn apps(&self) -> Vec<&String> {

@@ -90,12 +90,16 @@ documents! {
     pub struct Interface {
         summary: String,
         endpoints: Map<Endpoint>,
+        workers: bool,
     }
 
     /// `[endpoints.NAME]`, with the user's JSON Schemas.
     pub struct Endpoint {
         request: Value,
         response: Value,
+        end_users: bool,
+        visitors: bool,
+        limit: Vec<String>,
     }
 
     pub struct Domains {
@@ -124,6 +128,7 @@ pub enum Spec {
     SignIn(Box<SignIn>),
     Provider(Box<Provider>),
     Installation(Box<Installation>),
+    Api(Box<Interface>),
     Code(Box<Code>),
     Domains(Box<Domains>),
     Schedule(Box<Schedule>),
@@ -158,6 +163,7 @@ variants! {
     sign_in: SignIn(SignIn),
     provider: Provider(Provider),
     installation: Installation(Installation),
+    api: Api(Interface),
     code: Code(Code),
     domains: Domains(Domains),
     schedule: Schedule(Schedule),
@@ -177,6 +183,7 @@ impl Spec {
             Kind::Provider => Provider::parse(keys.into()).into(),
             Kind::Installation => Installation::parse(keys.into()).into(),
             Kind::Function | Kind::Actor | Kind::Workflow | Kind::App => Code::parse(keys.into()).into(),
+            Kind::Api => Interface::parse(keys.into()).into(),
             Kind::Domains => Domains::parse(keys.into()).into(),
             Kind::Schedule => Schedule::parse(keys.into()).into(),
             Kind::Mail | Kind::Spam => Spec::Settings(keys),

@@ -5,7 +5,7 @@ use crate::document::{Document, Map, to_json};
 use crate::model::database::{Database, Table};
 use crate::model::kind::Kind;
 use crate::model::notes::digest;
-use crate::model::spec::{Code, FileRule, FileRules, Spec};
+use crate::model::spec::{Code, Endpoint, FileRule, FileRules, Interface, Spec};
 use crate::model::step::{Action, Step};
 use std::collections::BTreeSet;
 
@@ -32,6 +32,7 @@ pub fn changes(step: &Step) -> Vec<AccessChange> {
         Kind::Search => found.add("search it", both.map(|it| by_rule(&it.search().read))),
         Kind::Files | Kind::Images => found.files(both.map(Spec::file_rules)),
         Kind::Installation => found.grants(both.map(|it| it.installation().grants.iter().collect())),
+        Kind::Api => found.endpoints(both.map(Spec::api)),
         Kind::Function if step.action == Action::Update => found.add("call it", both.map(Spec::code).map(callers)),
         _ => {}
     }
@@ -66,6 +67,12 @@ impl Changes<'_> {
             let rules = both.map(|all| all.get(prefix).unwrap_or(FileRule::empty()));
             self.add(&format!("read {prefix:?}"), rules.map(|rule| by_word(&rule.read)));
             self.add(&format!("write {prefix:?}"), rules.map(|rule| by_word(&rule.write)));
+        }
+    }
+
+    fn endpoints(&mut self, both: [&Interface; 2]) {
+        for name in keys(both.map(|it| &*it.endpoints)) {
+            self.add(&format!("call {name}"), both.map(|it| by_declaration(it.endpoints.get(name))));
         }
     }
 
@@ -134,6 +141,14 @@ fn by_protection(protection: Option<&String>) -> String {
         Some("fixed") => "whoever creates the record".into(),
         Some("server" | "creator" | "created_at" | "updated_at") => NOBODY.into(),
         Some(rule) => by_rule(rule),
+    }
+}
+
+fn by_declaration(endpoint: Option<&Endpoint>) -> String {
+    match endpoint {
+        Some(endpoint) if *endpoint.visitors => ANYBODY.into(),
+        Some(endpoint) if *endpoint.end_users => USERS.into(),
+        _ => NOBODY.into(),
     }
 }
 

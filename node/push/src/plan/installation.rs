@@ -11,7 +11,7 @@ use crate::model::project::{Installable, Project};
 use crate::model::secrets::Secrets;
 use crate::model::snapshot::{Compatibility, Inside};
 use crate::model::spec::{Env, Installation, as_set};
-use crate::model::step::{Action, Plan, Step};
+use crate::model::step::{Action, Entry, Plan, Step};
 use service_package::MAIN_FUNCTION;
 
 /// Compares an installation's origin, grants and interface, and gives its entry the form in which the account has it.
@@ -45,6 +45,11 @@ pub(super) fn compare(
         let changes = [origin, diff::lines(entry.kind, &live.spec, &entry.spec)].concat();
         step.details = live.problem.clone().map_or(changes, |problem| vec![problem]);
     }
+    check_callers(host, entry)
+}
+
+/// Refuses an interface that is not valid, or that could break its callers without `--breaking`.
+pub(super) fn check_callers(host: &Planner, entry: &mut Entry) -> Result<()> {
     let Compatibility { breaking_changes, warnings } = host.account.compatibility.get(&entry.name[0])?;
     let may_break = host.options.breaking.iter().any(|name| *name == entry.name[0] || name == ANY_INSTALLATION);
     if !breaking_changes.is_empty() && !may_break {

@@ -6,6 +6,7 @@
 
 pub mod access;
 mod adoption;
+mod api;
 mod entry;
 mod installation;
 mod kinds;

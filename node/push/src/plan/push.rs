@@ -1,7 +1,7 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{adoption, entry, installation, migrations, public_url};
+use super::{adoption, api, entry, installation, migrations, public_url};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
@@ -75,7 +75,12 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
     let expanded = variables::expand(definition, &project.apps(), planner.account)?;
     step.is_provisional = expanded.is_provisional;
     step.entry.spec = expanded.spec;
-    step.entry.path.clone_from(&definition.path);
+    if !definition.is_of_api() {
+        step.entry.path.clone_from(&definition.path);
+    }
+    if definition.kind == Kind::Api {
+        return api::compare(planner, &mut step).map(|()| step);
+    }
     if let Spec::Database(database) = &mut step.entry.spec {
         database.edition = edition::key(project.edition());
     }

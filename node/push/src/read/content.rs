@@ -15,7 +15,18 @@ use std::path::Path;
 
 /// Reads a whole project. What cannot be read of an entry becomes a mistake when that entry is planned.
 pub fn project(tools: &Tools, file: &File, options: &Options) -> Result<Project> {
-    with_files(tools, Project::outline(tools, file), options)
+    let mut project = with_files(tools, Project::outline(tools, file), options)?;
+    let Some(api) = project.of_kind(Kind::Api).next().cloned() else { return Ok(project) };
+    for entry in project.entries.iter_mut().filter(|entry| entry.is_of_api()) {
+        match &mut entry.content {
+            Ok(Content::Script(main)) if main.runtime == "wasm" => {
+                entry.content = invalid("main: must be JavaScript or TypeScript");
+            }
+            Ok(Content::Script(main)) => add_interface(main, api.spec.api()),
+            _ => {}
+        }
+    }
+    Ok(project)
 }
 
 fn with_files(tools: &Tools, mut project: Project, options: &Options) -> Result<Project> {
@@ -44,8 +55,9 @@ fn code(tools: &Tools, project: &Project, entry: &Definition) -> Result<Content>
     let Some(file) = entry.spec.code().file.typed() else {
         return invalid("file: give the path of the code, relative to commons.toml");
     };
+    let key = if entry.is_of_api() { "main" } else { "file" };
     let script = script(tools, project, &project.file.folder.join(file))
-        .or_else(|why| invalid(format!("file: {}", why.detail())))?;
+        .or_else(|why| invalid(format!("{key}: {}", why.detail())))?;
     match (entry.kind, &script.upload) {
         (Kind::Actor, Some(_)) => invalid("file: an actor must be a script of at most 2 MiB"),
         (Kind::Workflow, Some(_)) => invalid("file: a workflow must be a script of at most 2 MiB"),
@@ -98,7 +110,7 @@ fn package(tools: &Tools, host: &File, name: &str, options: &Options) -> Result<
     Ok(Content::Package(Box::new(Installable { package, project })))
 }
 
-/// Gives a package's `main` its interface, so that each version runs under its own.
+/// Gives `main` its interface, so that each version runs under its own.
 fn add_interface(main: &mut Script, interface: &Interface) {
     if let Some(source) = &mut main.source {
         *source = with_interface(source, interface);

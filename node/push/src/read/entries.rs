@@ -1,5 +1,7 @@
 //! Finds the entries in a project file, and refuses unknown keys.
 
+use super::api;
+use super::keys::unknown;
 use crate::document::{Document, Object};
 use crate::error::Problem;
 use crate::model::edition::Policy;
@@ -8,7 +10,6 @@ use crate::model::kind::Kind;
 use crate::model::project::{Content, Definition, Project};
 use crate::model::spec::{Spec, as_set};
 use crate::tools::Tools;
-use node_server::ingress::catalogue::did_you_mean;
 use serde_json::Value;
 
 const NAME_BYTES_MAX: usize = 64;
@@ -39,13 +40,26 @@ impl Project {
         if test.check_keys().is_err() || test.strict.mistyped().is_some() {
             project.refuse(&["test".into()], "its only key is strict, which is true or false");
         }
-        // Reading a package checks these.
-        if root.service.unset().is_given() {
-            root.endpoints.unset();
-        }
+        // Reading a package or an API checks these.
+        root.service.unset();
+        root.api.unset();
+        root.endpoints.unset();
         project.walk(tools, &[], &root.to_object(), &Kind::ALL);
+        project.add_api(tools);
         project.entries.sort_by_key(|entry| entry.kind);
         project
+    }
+
+    fn add_api(&mut self, tools: &Tools) {
+        match api::definitions(&self.file) {
+            Ok(definitions) => {
+                for definition in definitions {
+                    let unlisted = self.unlisted_installations(tools, &definition.spec);
+                    self.entries.push(Definition { unlisted, ..definition });
+                }
+            }
+            Err(mistakes) => self.mistakes.extend(mistakes),
+        }
     }
 
     fn refuse(&mut self, path: &[String], why: impl Into<String>) {
@@ -124,14 +138,10 @@ impl Project {
         let grants = as_set(spec.installation().grants.iter());
         let scopes = spec.code().scopes.iter().chain(spec.code().publishable.iter()).chain(&grants);
         let names = scopes.filter_map(|scope| scope.split(':').next()).filter(|name| tools.is_installation(name));
-        names.filter(|name| !self.file.root.services.contains_key(*name)).map(String::from).collect()
-    }
-}
-
-pub fn unknown(key: &str, mut known: Vec<&str>) -> String {
-    known.dedup();
-    match did_you_mean(key, known.iter().copied()).as_str() {
-        "" => format!("unknown key, expected one of {}", known.join(", ")),
-        suggestion => format!("unknown key{suggestion}"),
+        let root = &self.file.root;
+        names
+            .filter(|name| !root.services.contains_key(*name) && *name != root.api.name.as_str())
+            .map(String::from)
+            .collect()
     }
 }

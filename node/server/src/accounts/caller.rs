@@ -103,7 +103,7 @@ impl Caller {
 
     /// Returns the account whose rows the caller's calls read and write.
     pub fn account(&self) -> &Arc<str> {
-        self.2.target().map_or_else(|| self.host(), |installed| &installed.account)
+        self.2.account().unwrap_or_else(|| self.host())
     }
 
     /// Returns the real account, which differs from [`Caller::account`] in a call to an installation.

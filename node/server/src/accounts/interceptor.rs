@@ -13,7 +13,6 @@ use super::{
 };
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
-use actors::call_id::CallId;
 use actors::system::outcome::OutcomeRequest;
 use sdk::end_user::UserEntry;
 use serde_json::json;
@@ -49,7 +48,7 @@ pub async fn dispatch(
     let key =
         if route.code().is_some() && route.target().is_none() { call.endpoint.checked_key(&call.body)? } else { key };
     if let Some(entry) = user_entry {
-        let mut call = separate_request_id(caller, call);
+        let mut call = separate_request_id(caller, call)?;
         if guest::takes_context(&call.endpoint) {
             call = guest::with_context(caller, call, active)?;
         }
@@ -74,7 +73,7 @@ pub async fn dispatch(
             Box::pin(installations::change(&**inside, call)).await
         }
         _ if guest::takes_context(&call.endpoint) => {
-            inside.call(guest::with_context(caller, separate_request_id(caller, call), active)?).await
+            inside.call(guest::with_context(caller, separate_request_id(caller, call)?, active)?).await
         }
         _ => inside.call_with_key(call, key).await,
     }
@@ -138,15 +137,15 @@ async fn to_registry(
 }
 
 /// Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
-fn separate_request_id(caller: &Caller, call: Call) -> Call {
-    if is_guessable_sign_in(&call) && caller.is_end_user() && !caller.end_user().is_signed_in() {
-        return Call { request_id: RequestId::None, ..call };
+fn separate_request_id(caller: &Caller, call: Call) -> Result<Call, Error> {
+    if !caller.is_end_user() {
+        return Ok(call);
     }
-    let id = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
-    match id.flatten() {
-        Some(id) => Call { request_id: id.into(), ..call },
-        None => call,
+    if is_guessable_sign_in(&call) && !caller.end_user().is_signed_in() {
+        return Ok(Call { request_id: RequestId::None, ..call });
     }
+    let request_id = end_users::request_ids::separate(&caller.end_user(), &call.endpoint, &call.body, call.request_id)?;
+    Ok(Call { request_id, ..call })
 }
 
 /// Whether another visitor could repeat the call and get its session. Every other sign-in has a secret in its body.

@@ -37,7 +37,14 @@ pub(super) async fn answer(
         return inside.call(call).await;
     }
     let all = Installations::read(inside, caller.host(), call.deadline).await?;
-    let meant: Vec<_> = all.iter().filter(|installed| is_for_all || installed.name == name).cloned().collect();
+    // The records of a project's endpoints are among those of the account's functions.
+    if service.is_empty() && all.named(name).is_some_and(|installed| installed.is_project) {
+        scope::need(&scopes, &format!("{}:*", STARTED.0))?;
+        let body = encode(&OutcomeRequest { service: STARTED.0.into(), ..asked.clone() })?.into();
+        return inside.call(Call { body, ..call }).await;
+    }
+    let packages = all.iter().filter(|installed| !installed.is_project);
+    let meant: Vec<_> = packages.filter(|installed| is_for_all || installed.name == name).cloned().collect();
     if meant.is_empty() {
         return inside.call(call).await;
     }

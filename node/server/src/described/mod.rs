@@ -27,7 +27,11 @@ pub fn installation(name: &str, interface: &Interface) -> Described {
 /// Describes one endpoint. It is shown as a query if it only reads, and otherwise as a handler.
 pub fn endpoint(name: &str, declared: &Declaration) -> DescribedEndpoint {
     let (request, response) = (object(&declared.request), object(&declared.response));
-    let audience = if declared.end_users { "Open to end users who are signed in." } else { "" };
+    let audience = match (declared.visitors, declared.end_users) {
+        (true, _) => "Open to end users, whether or not they are signed in.",
+        (false, true) => "Open to end users who are signed in.",
+        (false, false) => "",
+    };
     let mut errors: Vec<_> =
         declared.errors.iter().map(|(reason, code)| DescribedError { code: *code, reason: reason.clone() }).collect();
     errors.sort_by_key(|error| error.code);

@@ -122,12 +122,12 @@ impl Rights<'_> {
 
     fn may_call(&self, installed: &Installed, endpoint: &str) -> Result<(), Error> {
         let (name, declaration) = (&installed.name, &installed.interface.endpoints[endpoint]);
-        if self.user.is_some() && !declaration.end_users {
+        if self.user.is_some() && !declaration.end_users && !declaration.visitors {
             let detail = format!("{name}.{endpoint} is closed to end users: call it from your server or a function");
             return Err(CLOSED.refuse(detail).at("v1.blocked"));
         }
         self.route.may_call(self.scopes, name, endpoint, declaration.reads)?;
-        if self.user.as_ref().is_some_and(|user| !user.is_signed_in()) {
+        if self.user.as_ref().is_some_and(|user| !declaration.admits(user)) {
             let detail = "this endpoint needs a user's access token: call user.SignIn first";
             return Err(SIGN_IN_REQUIRED.refuse(detail).at("v1"));
         }

@@ -8,7 +8,6 @@ use crate::accounts::installations::{Installations, Route};
 use crate::accounts::{end_users, guest, scope};
 use crate::deadline::{FUNCTION_DEADLINE_MAX, runs_function, time_for_call};
 use actors::call::{Answer, Call, Dispatch};
-use actors::call_id::CallId;
 use sdk::end_user::{self, Audience, EndUser};
 use sdk::runtime::RawItems;
 use sdk::screen::Sender;
@@ -141,7 +140,7 @@ async fn enter(
     let asked = if depth == 0 && runs_function(&found.endpoint) { FUNCTION_DEADLINE_MAX } else { time };
     let time = time_for_call(&found.endpoint, &request_id, Some(asked));
     let mut value = json::body(json.as_bytes()).map_err(at_endpoint)?;
-    let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
+    let account = route.account().cloned().unwrap_or_else(|| installation::host(&account).into());
     let screening = Screening {
         dispatcher,
         recent: None,
@@ -167,8 +166,10 @@ async fn enter(
     }
     // Each version of an endpoint can have its own function for end users.
     let entry = entry.and(catalogue.user_entry(&endpoint));
-    let separate = user.as_ref().and_then(|user| CallId::end_user(user, &body, &request_id));
-    let request_id = separate.map_or(request_id, RequestId::from);
+    let request_id = match &user {
+        Some(user) => end_users::request_ids::separate(user, &endpoint, &body, request_id).map_err(at_endpoint)?,
+        None => request_id,
+    };
     let mut call =
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
     call = route.confine(call)?;

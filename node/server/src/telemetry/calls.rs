@@ -185,7 +185,8 @@ impl Calls {
         record.set(Field::User, user.as_ref().map_or("", |user| user.id.as_str()));
         if let Some(installed) = caller.route().target() {
             record.set(Field::Installation, &installed.name);
-            record.set(Field::InstallationId, &installed.id);
+            // The requests of a project are the account's own, and are not erased with its endpoints.
+            record.set(Field::InstallationId, if installed.is_project { "" } else { &installed.id });
         }
         record
     }

@@ -11,7 +11,9 @@ use service_support_guest::http::user_header;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await {
-        Ok(loaded) if loaded.settings.end_users && loaded.function.version > 0 => loaded,
+        Ok(loaded) if loaded.settings.end_users && loaded.function.version > 0 && !invoke::serves_project(&loaded) => {
+            loaded
+        }
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_ALLOWED.because("no function with this name is open to end users")),
     };

@@ -4,7 +4,7 @@ use super::invoke::{self, Functions};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::endpoint::Contract;
+use service_support_guest::endpoint::{Contract, PROJECT_PREFIX};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::replies::Retriable;
@@ -50,6 +50,9 @@ impl EndpointCall<'_> {
         let attempt = |effects| async move {
             let body = body?;
             let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await.map_err(no_code)?;
+            if loaded.function.name.starts_with(PROJECT_PREFIX) && !invoke::serves_project(&loaded) {
+                return Err(FAILED.refuse("an ordinary function has replaced the endpoints' code: push it again"));
+            }
             let loaded = Arc::new(loaded);
             let body = body(loaded.clone()).await?;
             let request = HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), body);

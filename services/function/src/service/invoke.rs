@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 use service_support_common::inner;
 use service_support_guest::directory::normal;
 use service_support_guest::effects::Effects;
+use service_support_guest::endpoint::PROJECT_PREFIX;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
 use service_support_guest::replies::{GuestService, Retriable};
@@ -22,6 +23,9 @@ const QUOTED_CHARS_MAX: usize = 1000;
 
 /// `commons push` runs each migration as a function whose name starts with this.
 const MIGRATION_PREFIX: &str = "commons-migration-";
+
+/// The entrypoint with which each export handles the endpoint of its name.
+const ENDPOINTS_ENTRYPOINT: &str = "commons:endpoints";
 
 /// A marker type that supplies this service's name to the internal endpoints that store replies.
 #[derive(Clone, Default)]
@@ -57,6 +61,12 @@ pub fn separate_user(context: &mut Context, user: &str) {
     }
 }
 
+/// Returns whether a function serves a project's endpoints. It trusts its request to name the user, so no caller may
+/// reach it directly, whatever its settings are.
+pub fn serves_project(loaded: &Loaded) -> bool {
+    loaded.function.name.starts_with(PROJECT_PREFIX) && loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT
+}
+
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let CallRequest { name, request, context, any_status, .. } = req;
     let (cx, name) = (&cx, normal(&name));
@@ -66,6 +76,9 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let invocation = if may_be_for_visitor { invocation.for_end_user() } else { invocation };
     let attempt = |effects| async move {
         let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await?;
+        if serves_project(&loaded) {
+            return Err(NOT_FOUND.because("this function serves a project's endpoints: call them by their name"));
+        }
         run(cx, &context, &loaded, post(cx, request), effects).await
     };
     reply(cx, invocation.announce_and_run(attempt).await?, any_status)
@@ -101,7 +114,7 @@ async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpRe
     let loaded = inner::call(cx, LoadRequest::default().name(req.name.clone())).await;
     let is_public = |function: &Func| function.id == req.id && function.version > 0 && !function.private;
     let loaded = match loaded {
-        Ok(loaded) if is_public(&loaded.function) => loaded,
+        Ok(loaded) if is_public(&loaded.function) && !serves_project(&loaded) => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };

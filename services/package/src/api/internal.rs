@@ -1,6 +1,6 @@
 //! The requests and responses of the internal endpoints.
 
-use super::{ActivateRequest, Declaration, PrepareRequest, ReadResponse, WORD};
+use super::{ActivateRequest, Declaration, Interface, PrepareRequest, ReadResponse, WORD};
 use sdk::end_user::EndUser;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::BODY_BYTES_MAX;
@@ -82,6 +82,10 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// The name of a project's own endpoints, for which the call is made in the host's account instead.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        #[schemars(transform = WORD.on())]
+        pub project: String,
     }
 
     /// Runs an endpoint that only reads.
@@ -97,7 +101,21 @@ api_types! {
     }
 }
 
+impl Interface {
+    /// Returns whether a node of release 0.1.3 would misread this interface.
+    #[doc(hidden)]
+    pub fn needs_format_7(&self) -> bool {
+        self.workers || self.endpoints.values().any(|it| it.visitors || it.stream || !it.limit.is_empty())
+    }
+}
+
 impl Declaration {
+    /// Returns whether the endpoint is open to this user or visitor.
+    #[doc(hidden)]
+    pub fn admits(&self, user: &EndUser) -> bool {
+        self.visitors || (self.end_users && user.is_signed_in())
+    }
+
     /// Returns the form in which calls carry the declaration.
     ///
     /// It is also the key of the cache of compiled schemas.

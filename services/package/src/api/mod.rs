@@ -11,7 +11,7 @@ pub use grantable::deploys;
 pub use internal::*;
 #[cfg(feature = "implementation")]
 pub(crate) use names::is_endpoint;
-pub use names::{Grant, check_name};
+pub use names::{Grant, check_name, main_function, project_of};
 
 use service_support_guest::gateway::Context;
 use std::collections::BTreeMap;
@@ -79,6 +79,8 @@ pub const BAD_INTERFACE: Reason = Reason::bad_request("bad_interface");
 pub const BREAKING_CHANGE: Reason = Reason::conflict("breaking_change");
 /// The account has [`INSTALLATIONS_MAX`] installations, or their interfaces are too large together.
 pub const TOO_MANY: Reason = Reason::conflict("too_many_installations");
+/// A package cannot take the name of a project's endpoints, or the reverse.
+pub const NAME_TAKEN: Reason = Reason::conflict("name_taken");
 /// No installation has this name.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
@@ -106,6 +108,9 @@ api_types! {
         pub grants: Vec<String>,
         /// When it was first installed.
         pub created: Rfc3339,
+        /// Whether these are a project's own endpoints, which run in your account and have no data of their own.
+        #[serde(skip_serializing_if = "Not::not")]
+        pub project: bool,
     }
 
     /// What a package offers to its callers.
@@ -173,6 +178,9 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Whether these are a project's own endpoints, which your function `commons-api-NAME` serves. They take no grants.
+        #[serde(skip_serializing_if = "Not::not")]
+        pub project: bool,
     }
 
     /// The installation can take its schemas and code.

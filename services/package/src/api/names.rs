@@ -1,7 +1,8 @@
 //! The syntax of installations' names and of grants.
 
-use super::{BAD_GRANT, BAD_NAME, grantable};
+use super::{BAD_GRANT, BAD_NAME, MAIN_FUNCTION, grantable};
 use service_support_guest::directory;
+use service_support_guest::endpoint::PROJECT_PREFIX;
 use wire::Error;
 
 const NAME_BYTES_MAX: usize = 40;
@@ -16,6 +17,18 @@ pub fn check_name(name: &str) -> Result<(), Error> {
         "name: {name:?} must start with a letter, contain a hyphen, and have at most {NAME_BYTES_MAX} lower-case \
          letters, digits and inner hyphens, like meeting-rooms"
     )))
+}
+
+/// Returns the function that serves a project's endpoints of this name, or for the empty name that of a package.
+#[doc(hidden)]
+pub fn main_function(project: &str) -> String {
+    if project.is_empty() { MAIN_FUNCTION.into() } else { format!("{PROJECT_PREFIX}{project}") }
+}
+
+/// Returns the name of the project's endpoints that a function of this name would serve.
+#[doc(hidden)]
+pub fn project_of(function: &str) -> Option<&str> {
+    function.strip_prefix(PROJECT_PREFIX)
 }
 
 /// Returns whether `name` has the form of an endpoint's name.

@@ -4,6 +4,7 @@ use super::contract::{Compiled, Declared, result_of};
 use super::versions;
 use crate::api::*;
 use lru::LruCache;
+use sdk::end_user::EndUser;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_function::{EndpointCall, Loaded};
@@ -26,23 +27,25 @@ impl Default for Cache {
 }
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
-    let CallRequest { endpoint, declaration, json, user, context } = req;
+    let CallRequest { endpoint, declaration, json, user, context, project } = req;
     let (active, request) = (compiled(&cx, declaration)?, parse(&json)?);
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
-    let user_json = user.as_ref().map_or_else(|| "null".into(), |user| user_header(user).value);
-    let user = user.as_ref().map(|user| user.id.as_str());
+    let caller = user.as_ref();
+    let user_json = user_json(caller);
+    let user = caller.map(|user| user.id.as_str());
     let declared = Arc::new(Declared { active, of_code: OnceLock::new() });
     let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
     let admitted = declared.active.admit(request);
     let body = admitted.map(|mut request| {
         move |main: Arc<Loaded>| async move {
-            if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, user.is_some()).await? {
+            if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, caller).await? {
                 request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
             }
             Ok::<_, Error>(exact::print(format!("[\"{endpoint}\",{request},{user_json}]")))
         }
     });
-    let call = EndpointCall { function: MAIN_FUNCTION, endpoint, contract, user, fingerprint: &fingerprint };
+    let function = &main_function(&project);
+    let call = EndpointCall { function, endpoint, contract, user, fingerprint: &fingerprint };
     match call.run(cx, context, body).await {
         Err(error) if user.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),
@@ -53,13 +56,22 @@ pub async fn call_read_only(cx: Cx, req: CallReadOnlyRequest) -> Result<CallResp
     call(cx, req.call).await
 }
 
+/// Describes the caller to the engine: a user as an object, a visitor as `false`, and anybody else as `null`.
+fn user_json(caller: Option<&EndUser>) -> String {
+    match caller {
+        Some(user) if user.is_signed_in() => user_header(user).value,
+        Some(_) => "false".into(),
+        None => "null".into(),
+    }
+}
+
 /// Returns the declaration that `main` was written for, unless that is the active one.
 async fn other_declaration(
     cx: &Cx,
     main: &Loaded,
     endpoint: &str,
     active: &Compiled,
-    is_end_user: bool,
+    caller: Option<&EndUser>,
 ) -> Result<Option<Arc<Compiled>>> {
     let Some(all) = versions::declarations(cx, main).await? else { return Ok(None) };
     let changing = || NOT_RUN.refuse(format!("a push or a rollback that changes {endpoint} has not finished"));
@@ -68,7 +80,8 @@ async fn other_declaration(
         return Ok(None);
     }
     let own = compiled(cx, text.clone())?;
-    if own.reads == active.reads && (own.end_users || !is_end_user) { Ok(Some(own)) } else { Err(changing()) }
+    let is_admitted = caller.is_none_or(|user| own.visitors || (own.end_users && user.is_signed_in()));
+    if own.reads == active.reads && is_admitted { Ok(Some(own)) } else { Err(changing()) }
 }
 
 fn compiled(cx: &Cx, declaration: String) -> Result<Arc<Compiled>> {

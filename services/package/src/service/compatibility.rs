@@ -1,6 +1,6 @@
 //! Compares two interfaces. New endpoints, errors, reply fields and optional request fields are compatible, and so is a
-//! change of documentation. A request may also widen its types, values and bounds, and a reply may narrow them. Every
-//! other change counts as breaking.
+//! change of documentation, of `limit` or of `workers`. A request may also widen its types, values and bounds, and a
+//! reply may narrow them. Every other change counts as breaking.
 
 use super::nulls::admits_null;
 use crate::api::{Declaration, Interface};
@@ -35,7 +35,13 @@ pub fn breaking_changes(old: &Interface, new: &Interface) -> Vec<String> {
 
 fn compare_endpoint(name: &str, old: &Declaration, new: &Declaration) -> Vec<String> {
     let mut changes = vec![];
-    for (flag, old, new) in [("reads", old.reads, new.reads), ("end_users", old.end_users, new.end_users)] {
+    let flags = [
+        ("reads", old.reads, new.reads),
+        ("end_users", old.end_users || old.visitors, new.end_users || new.visitors),
+        ("visitors", old.visitors, new.visitors),
+        ("stream", old.stream, new.stream),
+    ];
+    for (flag, old, new) in flags {
         changes.extend((old != new).then(|| format!("{name}.{flag} becomes {new}")));
     }
     for (reason, status) in &old.errors {

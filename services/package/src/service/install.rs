@@ -1,12 +1,14 @@
 //! Installs, upgrades and removes packages. The handlers make the checks that need no rows, and the commands the rest.
 
-use super::rows::{self, INTERFACES};
+use super::rows::{self, INSTALLATIONS, INTERFACES};
 use super::{compatibility, interface};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::settings::Settings;
+use wire::Format;
 use wire::endpoint::encode;
+use wire::error::reasons::UPGRADE_PENDING;
 
 /// Every node that serves an account reads all its interfaces in one reply, and keeps them in memory.
 const INTERFACES_BYTES_MAX: usize = 4 << 20;
@@ -15,6 +17,9 @@ const LISTED_MAX: usize = 50;
 
 pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse> {
     check_name(&req.name)?;
+    if req.project && !req.grants.is_empty() {
+        return Err(BAD_GRANT.because("grants: a project's endpoints have the scopes of their function instead"));
+    }
     let mut scopes = vec![];
     for grant in &req.grants {
         if let Grant::Call { .. } = Grant::parse(grant)? {
@@ -22,28 +27,34 @@ pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse>
         }
     }
     Settings::default().scopes(scopes).authorize(&cx, &std::mem::take(&mut req.context), &[])?;
-    let warnings = check(&cx, req.interface.clone()).await?;
+    let warnings = check(&cx, req.interface.clone(), req.project).await?;
     Ok(inner::call(&cx, StoreRequest { request: req }).await?.warnings(warnings))
 }
 
 pub async fn activate(cx: Cx, req: ActivateRequest) -> Result<ActivateResponse> {
-    check(&cx, req.interface.clone()).await?;
+    check(&cx, req.interface.clone(), false).await?;
     inner::call(&cx, SwitchRequest { request: req }).await
 }
 
-async fn check(cx: &Cx, declared: Interface) -> Result<Vec<String>> {
+async fn check(cx: &Cx, declared: Interface, is_project: bool) -> Result<Vec<String>> {
+    // Gate: projects' endpoints and the new keys of interfaces.
+    if (is_project || declared.needs_format_7()) && !cx.is_active(Format::V7) {
+        let features = "a project's endpoints, and the keys visitors, stream, limit and workers,";
+        return Err(UPGRADE_PENDING.refuse(format!("{features} need format 7: upgrade every node, then try again")));
+    }
     cx.compute(move || interface::check(&declared)).await?
 }
 
 pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result<PrepareResponse> {
     let mut installation = match rows::find(tx, &req.name)? {
+        Some(installation) if installation.project != req.project => return Err(name_taken(&installation)),
         Some(installation) => installation,
         None if rows::all(tx)?.len() >= INSTALLATIONS_MAX => {
             return Err(TOO_MANY.because(format!("an account may have at most {INSTALLATIONS_MAX} installations")));
         }
         None => {
             let id = if req.dry_run { String::new() } else { sdk::hex(&tx.random().to_le_bytes()) };
-            Installation::default().name(req.name).id(id).created(tx.now())
+            Installation::default().name(req.name).id(id).created(tx.now()).project(req.project)
         }
     };
     let breaking_changes = check_switch(tx, &installation, &req.interface, req.breaking)?;
@@ -55,6 +66,14 @@ pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result
         rows::write(tx, &installation)?;
     }
     Ok(PrepareResponse { installation, breaking_changes, warnings: vec![] })
+}
+
+fn name_taken(Installation { name, project, .. }: &Installation) -> Error {
+    let owner = match project {
+        true => "a project's endpoints, until a push with --prune removes them",
+        false => "an installed package, until package.Erase deletes it with its data",
+    };
+    NAME_TAKEN.because(format!("name: {name} belongs to {owner}"))
 }
 
 pub fn switch(tx: &mut Tx, SwitchRequest { request: req }: SwitchRequest) -> Result<ActivateResponse> {
@@ -70,11 +89,20 @@ pub fn switch(tx: &mut Tx, SwitchRequest { request: req }: SwitchRequest) -> Res
 
 pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<RemoveResponse> {
     let installation = rows::need(tx, &req.name)?;
+    // There is no data to keep, so the name becomes free.
+    if installation.project {
+        tx.delete_at(&INTERFACES, &installation.id)?;
+        tx.delete_at(&INSTALLATIONS, &installation.id)?;
+        return rows::revise(tx).map(|()| RemoveResponse {});
+    }
     rows::write(tx, &installation.status(REMOVED.into())).map(|()| RemoveResponse {})
 }
 
 /// Checks that an installation may switch to the interface `new`, and returns the changes that `breaking` allows.
 fn check_switch(tx: &Tx, installation: &Installation, new: &Interface, breaking: bool) -> Result<Vec<String>> {
+    if installation.project && new.workers {
+        return Err(BAD_INTERFACE.because("workers: they serve only the endpoints of a package"));
+    }
     let old = rows::interface(tx, installation)?;
     if old == *new {
         return Ok(vec![]);

@@ -43,7 +43,7 @@ pub fn service() -> Service {
         .command(erase::forget)
         .handler(call::call)
         .handler(call::call_read_only)
-        .refuses::<PrepareRequest>(&[BAD_NAME, BAD_GRANT, BAD_INTERFACE, TOO_MANY, BREAKING_CHANGE])
+        .refuses::<PrepareRequest>(&[BAD_NAME, BAD_GRANT, BAD_INTERFACE, TOO_MANY, NAME_TAKEN, BREAKING_CHANGE])
         .refuses::<ActivateRequest>(&[BAD_INTERFACE, NOT_FOUND, TOO_MANY, BREAKING_CHANGE])
         .refuses::<ReadRequest>(&[NOT_FOUND])
         .refuses::<RemoveRequest>(&[NOT_FOUND])

@@ -12,6 +12,13 @@ const FORBIDDEN: Reason = Reason::forbidden("forbidden");
 /// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
 pub const REFUSED: u16 = 299;
 
+/// The start of the name of a function that serves a project's own endpoints.
+#[doc(hidden)]
+pub const PROJECT_PREFIX: &str = "commons-api-";
+/// A mark among the scopes of a call, with which they allow only endpoints that read. No token can have it.
+#[doc(hidden)]
+pub const ONLY_READS: &str = "~only-reads";
+
 /// What a package has declared about an endpoint.
 pub trait Contract: Send + Sync {
     /// Returns whether the guest may only read. Nothing is then stored for retries.
@@ -28,7 +35,7 @@ pub(crate) fn is_plain_refusal(response: &HttpResponse) -> bool {
 }
 
 /// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.
-pub(crate) fn read_only(call: GuestCall) -> GuestCall {
+pub(crate) fn read_only(mut call: GuestCall) -> GuestCall {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Checks {
@@ -40,6 +47,11 @@ pub(crate) fn read_only(call: GuestCall) -> GuestCall {
     }
     let only_checks = (&*call.service, &*call.endpoint) == (DB, "Transact")
         && serde_json::from_str::<Checks>(&call.json).is_ok_and(|checks| checks.writes.is_empty());
+    // The code of a package has every scope, but that of a project must not gain any.
+    if wire::installation::split(&call.account).is_none() {
+        call.scopes.extend((!only_checks).then(|| ONLY_READS.to_string()));
+        return call;
+    }
     GuestCall { scopes: vec![if only_checks { format!("{DB}:Transact") } else { "*:read".into() }], ..call }
 }
 

@@ -4,6 +4,7 @@
 //! opened to end users ([`sdk::end_user`]). `sessions` checks access tokens, and `limits` has the rate limits.
 
 pub(crate) mod limits;
+pub(crate) mod request_ids;
 pub(crate) mod sessions;
 pub(crate) mod streams;
 

@@ -20,7 +20,9 @@ use wire::rpc::RequestId;
 pub struct Installed {
     pub name: String,
     pub id: String,
-    /// The account name of its rows.
+    /// Whether these are a project's own endpoints, whose code runs in the host's account.
+    pub is_project: bool,
+    /// The account name of its rows. It is never the host's, so a project's endpoints have no rows under it.
     pub account: Arc<str>,
     pub grants: Vec<String>,
     /// Whether its endpoints can be called.
@@ -37,6 +39,7 @@ impl Installed {
     fn new(host: &str, ReadResponse { installation, interface, .. }: ReadResponse) -> Installed {
         Installed {
             account: wire::installation::account(host, &installation.id).into(),
+            is_project: installation.project,
             is_active: installation.status == ACTIVE,
             is_removed: installation.status == REMOVED,
             name: installation.name,

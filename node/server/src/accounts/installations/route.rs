@@ -6,6 +6,7 @@ use crate::accounts::api::{FORBIDDEN, SUSPENDED};
 use crate::accounts::scope::{self, ANY, OPERATORS, PACKAGE};
 use actors::call::Call;
 use service_package::{Grant, IN_PACKAGES, deploys};
+use service_support_guest::endpoint::ONLY_READS;
 use service_support_guest::gateway::{MIGRATION_CHECK, NOT_GRANTED};
 use std::sync::Arc;
 use wire::endpoint::property::Property;
@@ -58,7 +59,15 @@ impl Route {
         self.code.as_ref()
     }
 
-    /// Returns the installation whose rows the call reaches.
+    /// Returns the account in which the call runs, unless that is the host.
+    pub fn account(&self) -> Option<&Arc<str>> {
+        match &self.target {
+            Target::Endpoint(installed) if installed.is_project => None,
+            _ => self.target().map(|installed| &installed.account),
+        }
+    }
+
+    /// Returns the installation that the call addresses.
     pub fn target(&self) -> Option<&Arc<Installed>> {
         match &self.target {
             Target::Host => None,
@@ -81,6 +90,9 @@ impl Route {
     pub fn inside(&self, installed: Arc<Installed>) -> Result<Route, Error> {
         match self.code {
             Some(_) => Err(blocked("A package cannot reach the data of an installation by its name")),
+            None if installed.is_project => {
+                Err(blocked(&format!("{} belongs to a project, and has no services of its own", installed.name)))
+            }
             None => Ok(Route { code: None, target: Target::Inside(installed) }),
         }
     }
@@ -105,6 +117,7 @@ impl Route {
     /// Fails unless the caller may call an endpoint of the installation `name`.
     pub fn may_call(&self, scopes: &[String], name: &str, endpoint: &str, reads: bool) -> Result<(), Error> {
         self.may_name(name)?;
+        check_only_reads(scopes, name, endpoint, reads)?;
         match &self.code {
             Some(code) => allow_granted(code, scopes, name, endpoint, reads),
             None => scope::allow_named(scopes, name, endpoint, reads),
@@ -125,6 +138,7 @@ impl Route {
 
     fn allow_alone(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         let (service, name) = (endpoint.service, endpoint.public_name());
+        check_only_reads(scopes, service, name, endpoint.reads)?;
         match (&self.code, &self.target) {
             (_, Target::Endpoint(_)) if runs_main(endpoint) => Ok(()),
             _ if runs_main(endpoint) => Err(blocked("An installation is called by its name")),
@@ -199,6 +213,11 @@ fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str,
         return Err(may_only_read(service, name));
     }
     Ok(())
+}
+
+/// Refuses a write by the code behind a project's endpoint that is declared with `reads`.
+fn check_only_reads(scopes: &[String], service: &str, name: &str, reads: bool) -> Result<(), Error> {
+    if !reads && scopes.iter().any(|scope| scope == ONLY_READS) { Err(may_only_read(service, name)) } else { Ok(()) }
 }
 
 fn may_only_read(service: &str, name: &str) -> Error {
