@@ -106,6 +106,11 @@ impl<'a> CallId<'a> {
         CallId { origin, key: format!(" guest {digest}").into() }
     }
 
+    /// Keeps the id for as long as those of jobs. A worker derives such ids from a call that a job has made.
+    pub fn kept_for_job(self) -> CallId<'a> {
+        CallId { origin: Origin::Job, ..self }
+    }
+
     /// Moves `id` into the namespace of one end user, so that no user can read or block another user's reply. Callers
     /// who are not signed in cannot be distinguished, so for them only a call with the same `body` counts as a retry.
     pub fn end_user(user: &sdk::EndUser, body: &[u8], id: &RequestId) -> Option<CallId<'static>> {

@@ -30,6 +30,8 @@ pub enum Measure {
     LoopingTriggers,
     /// The allowances that an account has used up. It exists since format 7.
     UsedAllowances,
+    /// The installations with an endpoint for which no worker is connected. It exists since format 7.
+    MissingWorkers,
 }
 
 /// A number of items.
@@ -47,6 +49,8 @@ pub enum Source {
     Counted(Tally),
     /// The reply to this encoded query.
     Query(Box<Endpoint>, Vec<u8>),
+    /// The replies of this endpoint in some of the account's installations, each given by its id, its name and a request.
+    Installations(Box<Endpoint>, Vec<(String, String, Vec<u8>)>),
 }
 
 /// What the survey has found in one entity.

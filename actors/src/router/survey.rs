@@ -133,6 +133,18 @@ impl Survey {
             let tally = match source {
                 Source::Counted(tally) => tally,
                 Source::Query(endpoint, body) => self.query(account.clone(), *endpoint, body).await.unwrap_or_default(),
+                Source::Installations(endpoint, requests) => {
+                    let (mut names, mut queries) = (vec![], vec![]);
+                    for (id, name, body) in requests {
+                        names.push(format!("{subject} {name} of the account {account}"));
+                        let inside = wire::installation::account(&account, &id);
+                        queries.push(self.query(inside.into(), (*endpoint).clone(), body));
+                    }
+                    for (tally, name) in futures::future::join_all(queries).await.into_iter().zip(names) {
+                        found.extend(tally.filter(|tally| tally.count > 0).map(|tally| (measure, tally, name)));
+                    }
+                    continue;
+                }
             };
             if tally.count > 0 {
                 found.push((measure, tally, format!("{subject} of the account {account}")));
