@@ -7,6 +7,7 @@ import type { Row, ServerError, TypedTransaction } from "commons-client";
 import type { Handlers } from "./commons.js";
 
 type Customer = Row<"main/customers">;
+type Price = Row<"main/prices">;
 type Transaction = TypedTransaction<"main">;
 type Form = Record<string, string>;
 
@@ -16,8 +17,17 @@ export interface Subscription {
   status: string;
   trial_start: number | null;
   cancel_at: number | null;
-  items: { data: { price: { id: string }; current_period_end: number }[] };
+  items: { data: Item[] };
+  schedule?: Reference | null;
+  pause_collection?: { behavior: string } | null;
+  latest_invoice?: { status: string | null; billing_reason: string | null } | string | null;
 }
+export interface Item {
+  id: string;
+  price: { id: string; product: Reference };
+  current_period_end: number;
+}
+type Reference = string | { id: string };
 export interface StripeCustomer {
   id: string;
   metadata?: Record<string, string>;
@@ -31,6 +41,7 @@ export interface Session {
 const STRIPE_VERSION = "2026-12-16.endive";
 const FREE = "free";
 const PAID = ["active", "trialing"];
+const UNPAID = ["incomplete", "past_due", "unpaid", "paused"];
 const ENDED = ["canceled", "incomplete_expired"];
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -98,7 +109,7 @@ export const Checkout: Handlers["Checkout"] = async (request, { user }) => {
     if (open && !isSubscribed(customer) && customer.offer === (await digest(withTrial(customer)))) return open.url;
     if (open) await expireSession(customer);
 
-    const current = await withSubscriptions(tx, customer);
+    const current = (await readStripe(tx, customer)).record;
     if (isSubscribed(current)) return save(tx, current);
     const parameters = withTrial(current);
     const session = await stripe<Session>("POST", "checkout/sessions", parameters, await idempotencyKey(customer, parameters));
@@ -109,16 +120,26 @@ export const Checkout: Handlers["Checkout"] = async (request, { user }) => {
   return { url };
 };
 
-export const Refresh: Handlers["Refresh"] = (request, { user }) => refresh(userId(request, user));
+export const Refresh: Handlers["Refresh"] = async (request, { user }) => {
+  const id = userId(request, user);
+  // Pages call this often, and Stripe allows few searches.
+  if (!(await readCustomer(id))?.was_searched) await recover(id, { remembers: true });
+  return refresh(id);
+};
 
 export const Cancel: Handlers["Cancel"] = async (request, { user }) => {
   const id = userId(request, user);
   await recover(id);
-  const subscriptions = await listSubscriptions(await readCustomer(id));
-  if (subscriptions.length === 0) throw notSubscribed();
-  for (const { id, status, cancel_at } of subscriptions.filter(isSubscribed)) {
-    if (!PAID.includes(status)) await stripe("DELETE", `subscriptions/${id}`);
-    else if (!cancel_at) await stripe("POST", `subscriptions/${id}`, { cancel_at_period_end: "true" });
+  const customer = await readCustomer(id);
+  const ours = customer ? (await commons.transaction("main", (tx) => readStripe(tx, customer))).ours : [];
+  if (ours.length === 0) throw notSubscribed();
+  const running = ours.filter(({ subscription, renews, isUnpaid }) => isSubscribed(subscription) && (renews || isUnpaid));
+  if (running.some(({ hasOtherProducts }) => hasOtherProducts)) {
+    throw new Refusal("has_other_products", "The subscription also pays for another product. Use the portal to cancel it.");
+  }
+  for (const { subscription, isUnpaid } of running) {
+    if (isUnpaid) await stripe("DELETE", `subscriptions/${subscription.id}`);
+    else await stopRenewal(subscription);
   }
   return refresh(id);
 };
@@ -126,8 +147,9 @@ export const Cancel: Handlers["Cancel"] = async (request, { user }) => {
 export const Portal: Handlers["Portal"] = async (request, { user }) => {
   const id = userId(request, user);
   await recover(id);
-  const customer = (await readCustomer(id))?.stripe_id;
-  if (!customer) throw notSubscribed();
+  const record = await readCustomer(id);
+  const customer = record?.stripe_id;
+  if (!customer || !(await existsAtStripe(record))) throw notSubscribed();
   const { url } = await stripe<{ url: string }>("POST", "billing_portal/sessions", { customer, return_url: request.return_url });
   return { url };
 };
@@ -142,21 +164,125 @@ export const ForgetUser: Handlers["ForgetUser"] = async ({ user }) => {
     const customer = (await tx.get("customers", user)) ?? newCustomer(user);
     tx.upsert("customers", user, { ...customer, forgotten: true, check_at: fromNow(0) });
   });
-  await refresh(user).catch((error) => console.warn("The deletion at Stripe will be tried again within an hour:", error));
+  try {
+    await recover(user);
+    await refresh(user);
+  } catch (error) {
+    if (isCustomerMissing(error)) throw error;
+    console.warn("The deletion at Stripe will be tried again within an hour:", error);
+  }
   return {};
+};
+
+export const Relink: Handlers["Relink"] = async ({ user, customer: stripe_id }) => {
+  await commons.transaction("main", async (tx) => {
+    const customer = (await tx.get("customers", user)) ?? newCustomer(user);
+    if (customer.stripe_id === stripe_id) return;
+    if (stripe_id) {
+      const { count } = await commons.db.count({ table: "main/customers", query: "stripe_id == $stripe_id", params: { stripe_id } });
+      const owner = (await getCustomer(stripe_id)).metadata?.user;
+      if (count > 0 || (owner && owner !== user)) throw new Refusal("customer_taken", "This customer belongs to another user.");
+    }
+    try {
+      if ((await existsAtStripe(customer)) && (await openSession(customer))) await expireSession(customer);
+      if (isSubscribed((await readStripe(tx, customer)).record)) throw new Refusal("already_subscribed", "The present customer still has a subscription.");
+    } catch (error) {
+      if (!isCustomerMissing(error)) throw error;
+    }
+    if (stripe_id) await stripe("POST", `customers/${stripe_id}`, { "metadata[user]": user });
+    // The old nonce could make Stripe repeat its answer with the old customer.
+    const link = { stripe_id, nonce: crypto.randomUUID(), session: null, subscription: null };
+    tx.upsert("customers", user, { ...customer, ...link, check_at: fromNow(0) });
+  });
+  return refresh(user);
 };
 
 /** Takes a user's id, or the id of a customer at Stripe that no record has. */
 export async function sync({ body }: { body: { user: string } | { stripe_id: string } }) {
-  if ("user" in body) return refresh(body.user);
-  const user = (await stripe<StripeCustomer>("GET", `customers/${body.stripe_id}`)).metadata?.user;
-  return user && (await recover(user, body.stripe_id)) ? refresh(user) : {};
+  if ("user" in body) {
+    await recover(body.user);
+    return refresh(body.user);
+  }
+  const user = (await getCustomer(body.stripe_id)).metadata?.user;
+  return user && (await recover(user, { candidate: body.stripe_id })) ? refresh(user) : {};
 }
+
+// The decision
+
+/** Everything beside the subscriptions that the decision depends on. */
+interface Facts {
+  previous: Customer;
+  prices: Price[];
+  now: number;
+  graceDays: number;
+  keepsPlanWhilePaused: boolean;
+}
+
+/**
+ * Decides which subscriptions are ours, what they entitle to, and whether they renew. It reads only its arguments, and no other
+ * function interprets a subscription. `all` is ordered from the newest to the oldest.
+ */
+function decide(all: Subscription[], facts: Facts) {
+  const { previous, prices } = facts;
+  const judged = all.map((subscription) => judge(subscription, facts));
+  // A subscription that has been moved to an unknown product keeps its plan. Records of earlier versions lack its id.
+  const wasMoved = previous.subscription === undefined && previous.plan !== FREE && judged.every(({ items }) => items.length === 0);
+  const ours = judged.filter(({ subscription, items }) => items.length > 0 || subscription.id === previous.subscription || wasMoved);
+  const running = ours.filter(({ subscription }) => isSubscribed(subscription));
+  // A customer has several only if somebody has added one in Stripe's dashboard.
+  const entitling = running.filter(({ isEntitled }) => isEntitled);
+  const current = entitling.find(({ isUnpaid }) => !isUnpaid) ?? entitling[0] ?? running.at(0);
+  const record: Customer = {
+    ...previous,
+    plan: current?.isEntitled ? current.plan : FREE,
+    status: (current ?? ours.at(0))?.subscription.status ?? "none",
+    subscription: current?.subscription.id ?? previous.subscription ?? null,
+    bought_plan: current?.plan ?? null,
+    had_trial: previous.had_trial || ours.some(({ subscription }) => subscription.trial_start),
+    period_end: fromSeconds(current?.periodEnd),
+    cancel_at: fromSeconds(current?.subscription.cancel_at),
+    grace_end: current?.graceEnd ?? null,
+    prices_compared: hasUnknownPrice(all.filter(isSubscribed), prices) ? prices.length : null,
+  };
+  return { record, ours, buysOtherProducts: judged.some(({ subscription, hasOtherProducts }) => hasOtherProducts && isSubscribed(subscription)) };
+}
+
+/** The part of `decide` that concerns one subscription. */
+function judge(subscription: Subscription, { previous, prices, now, graceDays, keepsPlanWhilePaused }: Facts) {
+  const { status, cancel_at, latest_invoice, pause_collection } = subscription;
+  const samePrice = ({ price }: Item) => prices.filter(({ id }) => id === price.id);
+  const sameProduct = ({ price }: Item) => prices.filter(({ product }) => product && product === idOf(price.product));
+  const items = subscription.items.data.filter((item) => samePrice(item).length > 0 || sameProduct(item).length > 0);
+  const boughtPlan = previous.bought_plan ?? previous.plan;
+  const similar = items.flatMap(sameProduct);
+  const match = items.flatMap(samePrice).at(0) ?? similar.find(({ plan }) => plan === boughtPlan) ?? similar.at(0);
+
+  // Stripe leaves a subscription active if its first bank debit fails, and while its collection is paused.
+  const invoice = typeof latest_invoice === "object" ? latest_invoice : null;
+  const wasNeverPaid = status === "active" && !pause_collection && invoice?.status === "void" && invoice.billing_reason === "subscription_create";
+  const isPaused = status === "active" && Boolean(pause_collection && invoice) && invoice?.status !== "paid" && !keepsPlanWhilePaused;
+  const isUnpaid = UNPAID.includes(status) || wasNeverPaid || isPaused;
+  const graceEnd = status === "past_due" ? (previous.grace_end ?? new Date(now + graceDays * DAY_MS).toISOString()) : null;
+
+  // A status that Stripe adds later changes nothing.
+  let isEntitled = PAID.includes(status) || previous.plan !== FREE;
+  if (isUnpaid) isEntitled = graceEnd !== null && Date.parse(graceEnd) > now;
+
+  const periodEnd = (items.at(0) ?? subscription.items.data.at(0))?.current_period_end ?? 0;
+  const renews = !cancel_at || cancel_at > periodEnd;
+  const hasOtherProducts = items.length < subscription.items.data.length;
+  return { subscription, items, plan: match?.plan ?? boughtPlan, isEntitled, isUnpaid, graceEnd, periodEnd, renews, hasOtherProducts };
+}
+
+const idOf = (reference: Reference) => (typeof reference === "object" ? reference.id : reference);
+const hasUnknownPrice = (subscriptions: Subscription[], prices: Price[]) =>
+  subscriptions.some(({ items }) => items.data.some(({ price }) => !prices.some(({ id }) => id === price.id)));
 
 // Customers
 
 const notSubscribed = () => new Refusal("not_subscribed", "This user has no subscription.");
 const beingForgotten = () => new Refusal("being_forgotten", "This user is being deleted.");
+const isCustomerMissing = (error: unknown) => error instanceof Refusal && error.reason === "customer_missing";
 const newCustomer = (id: string): Customer => ({ id, nonce: crypto.randomUUID(), plan: FREE, status: "none" });
 const isSubscribed = ({ status }: { status: string }) => status !== "none" && !ENDED.includes(status);
 const fromNow = (ms: number) => new Date(Date.now() + ms).toISOString();
@@ -203,16 +329,17 @@ async function register(id: string) {
 
 /**
  * A restore loses the records of later customers, whom Stripe goes on billing. This links the user again to a customer who has
- * bought one of the plans, and returns whether it did. Without a `candidate`, it searches Stripe for one.
+ * bought one of the plans, and returns whether it did. Without a `candidate`, it searches Stripe for one, and
+ * `remembers` records a search that found nobody.
  */
-function recover(id: string, candidate?: string) {
+function recover(id: string, { candidate, remembers }: { candidate?: string; remembers?: boolean } = {}) {
   return commons.transaction("main", async (tx) => {
     const customer = (await tx.get("customers", id)) ?? newCustomer(id);
     if (customer.stripe_id && (!candidate || candidate === customer.stripe_id)) return false;
     for (const stripe_id of candidate ? [candidate] : await searchCustomers(id)) {
       const items = (await listSubscriptions({ ...customer, stripe_id })).flatMap(({ items }) => items.data);
       // Other installations and products may share the account at Stripe.
-      if (!(await knownPrice(tx, items))) continue;
+      if (!(await Promise.all(items.map(({ price }) => tx.get("prices", price.id)))).some(Boolean)) continue;
       if (await existsAtStripe(customer)) {
         console.error(`The user ${id} has two customers at Stripe. ${customer.stripe_id} counts, so cancel the subscription of ${stripe_id}.`);
         return false;
@@ -220,50 +347,53 @@ function recover(id: string, candidate?: string) {
       tx.upsert("customers", id, { ...customer, stripe_id, session: null, check_at: fromNow(0) });
       return true;
     }
+    if (remembers) tx.upsert("customers", id, { ...customer, was_searched: true });
     return false;
   });
 }
 
 async function refresh(id: string) {
-  await recover(id);
   await commons.transaction("main", async (tx) => {
     const customer = await tx.get("customers", id);
     if (!customer) return;
-    if (!customer.forgotten) return save(tx, await withSubscriptions(tx, customer));
-    if (await openSession(customer)) await expireSession(customer);
-    if (await existsAtStripe(customer)) await stripe("DELETE", `customers/${customer.stripe_id}`);
+    if (!customer.forgotten) return save(tx, (await readStripe(tx, customer)).record);
+    if (await existsAtStripe(customer)) await forgetAtStripe(tx, customer);
     tx.delete("customers", id);
   });
   return {};
 }
 
-/** Returns the record with the state that Stripe has now. */
-async function withSubscriptions(tx: Transaction, customer: Customer): Promise<Customer> {
-  const all = await listSubscriptions(customer);
-  // A customer has several only if somebody has added one in Stripe's dashboard.
-  const current = all.find(({ status }) => PAID.includes(status)) ?? all.find(isSubscribed);
-  const status = (current ?? all[0])?.status ?? "none";
-  const items = current?.items.data ?? [];
-  const known = await knownPrice(tx, items);
-  if (current && !known) console.error(`No plan has a price of the subscription ${current.id}. Call SetPlan, and then Refresh.`);
-
-  const graceDays = Number(process.env.GRACE_DAYS);
-  if (!(graceDays >= 0)) throw new Error("GRACE_DAYS must be a number of days.");
-  const grace_end = status === "past_due" ? (customer.grace_end ?? fromNow(graceDays * DAY_MS)) : null;
-  const isEntitled = grace_end ? grace_end > fromNow(0) : PAID.includes(status);
-  return {
-    ...customer,
-    plan: isEntitled && known ? known.plan : FREE,
-    status,
-    had_trial: customer.had_trial || all.some(({ trial_start }) => trial_start),
-    period_end: fromSeconds(items[0]?.current_period_end),
-    cancel_at: fromSeconds(current?.cancel_at),
-    grace_end,
-  };
+/** Deleting a customer ends all its subscriptions, so one who buys other products only loses ours. */
+async function forgetAtStripe(tx: Transaction, customer: Customer) {
+  if (await openSession(customer)) await expireSession(customer);
+  const { ours, buysOtherProducts } = await readStripe(tx, customer);
+  if (!buysOtherProducts) return stripe("DELETE", `customers/${customer.stripe_id}`);
+  for (const { subscription, items, hasOtherProducts } of ours.filter(({ subscription }) => isSubscribed(subscription))) {
+    if (!hasOtherProducts) await stripe("DELETE", `subscriptions/${subscription.id}`);
+    else for (const item of items) await stripe("DELETE", `subscription_items/${item.id}`, { proration_behavior: "none" });
+  }
+  console.warn(`The customer ${customer.stripe_id} stays at Stripe, and goes on paying for other products.`);
+  // Otherwise the next webhook would bring the user back.
+  return stripe("POST", `customers/${customer.stripe_id}`, { "metadata[user]": "" });
 }
 
-async function knownPrice(tx: Transaction, items: Subscription["items"]["data"]) {
-  return (await Promise.all(items.map(({ price }) => tx.get("prices", price.id)))).find(Boolean);
+/** Collects the facts, and returns the decision. */
+async function readStripe(tx: Transaction, previous: Customer) {
+  const { GRACE_DAYS, WHILE_PAUSED } = process.env;
+  if (!(Number(GRACE_DAYS) >= 0)) throw new Error("GRACE_DAYS must be a number of days.");
+  if (WHILE_PAUSED !== "keep" && WHILE_PAUSED !== FREE) throw new Error('WHILE_PAUSED must be "keep" or "free".');
+  const all = await listSubscriptions(previous);
+  const prices = all.length > 0 ? await readPrices() : [];
+  for (const price of hasUnknownPrice(all, prices) ? prices.filter(({ product }) => !product) : []) {
+    price.product = await getProduct(price.id);
+    if (price.product) tx.update("prices", price.id, { product: price.product });
+  }
+  return decide(all, { previous, prices, now: Date.now(), graceDays: Number(GRACE_DAYS), keepsPlanWhilePaused: WHILE_PAUSED === "keep" });
+}
+
+async function readPrices(after?: string): Promise<Price[]> {
+  const { records, cursor } = await commons.db.read({ table: "main/prices", limit: 1000, cursor: after });
+  return cursor ? [...records, ...(await readPrices(cursor))] : records;
 }
 
 /** Stores the record, with the next time at which it may be out of date if webhooks are lost. */
@@ -284,8 +414,34 @@ function idempotencyKey({ nonce, stripe_id, session }: Customer, parameters: For
   return digest([nonce, stripe_id, session, parameters, Math.floor(Date.now() / (10 * MINUTE_MS))]);
 }
 
+const statusOf = (error: unknown) => (error as { status?: number }).status;
+
+/** Stripe still returns a deleted customer, so a 404 means that the key belongs to another account or mode. */
+function getCustomer(id: string) {
+  return stripe<StripeCustomer & { deleted?: true }>("GET", `customers/${id}`).catch((error) => {
+    if (statusOf(error) !== 404) throw error;
+    throw new Refusal("customer_missing", "Stripe does not know this customer. The owner must correct STRIPE_KEY or call Relink.");
+  });
+}
+
 async function existsAtStripe({ stripe_id }: Customer) {
-  return Boolean(stripe_id) && !(await stripe<{ deleted?: true }>("GET", `customers/${stripe_id}`)).deleted;
+  return stripe_id ? !(await getCustomer(stripe_id)).deleted : false;
+}
+
+/** Returns the id of a price's product, unless Stripe lacks the price or a restricted key may not read it. */
+async function getProduct(price: string) {
+  try {
+    return idOf((await stripe<Item["price"]>("GET", `prices/${encodeURIComponent(price)}`)).product);
+  } catch (error) {
+    if (statusOf(error) !== 403 && statusOf(error) !== 404) throw error;
+    console.warn(`The product of the price ${price} is unknown:`, error);
+  }
+}
+
+async function stopRenewal({ id, schedule }: Subscription) {
+  // Stripe refuses to change the end of a subscription that a schedule manages.
+  if (schedule) await stripe("POST", `subscription_schedules/${idOf(schedule)}/release`, { preserve_cancel_date: "true" });
+  await stripe("POST", `subscriptions/${id}`, { cancel_at_period_end: "true" });
 }
 
 /** Returns the ids of the customers that name the user. The search ignores case, and Stripe refuses it in some countries. */
@@ -296,17 +452,23 @@ async function searchCustomers(user: string) {
     const { data } = await stripe<{ data: StripeCustomer[] }>("GET", "customers/search", { query: `metadata["user"]:${JSON.stringify(user)}` });
     return data.filter(({ metadata }) => metadata?.user === user).map(({ id }) => id);
   } catch (error) {
-    if ((error as { status?: number }).status !== 400) throw error;
+    if (statusOf(error) === 429) throw new Refusal("stripe_busy", "Stripe is busy. Try again in a moment.", { retryAfterMs: 5000 });
+    if (statusOf(error) !== 400) throw error;
     console.warn("Stripe refused a search for customers:", error);
     return [];
   }
 }
 
 /** Returns the customer's subscriptions, newest first. */
-async function listSubscriptions(customer?: Customer) {
-  if (!customer?.stripe_id || !(await existsAtStripe(customer))) return [];
+async function listSubscriptions(customer: Customer) {
+  if (!customer.stripe_id || !(await existsAtStripe(customer))) return [];
   const filter = { customer: customer.stripe_id, status: "all", limit: "100" };
-  return (await stripe<{ data: Subscription[] }>("GET", "subscriptions", filter)).data;
+  const list = async (form: Form) => (await stripe<{ data: Subscription[] }>("GET", "subscriptions", form)).data;
+  return list({ ...filter, "expand[0]": "data.latest_invoice" }).catch((error) => {
+    if (statusOf(error) !== 403) throw error;
+    console.warn("STRIPE_KEY may not read invoices, so every active subscription counts as paid.");
+    return list(filter);
+  });
 }
 
 async function openSession(customer: Customer) {

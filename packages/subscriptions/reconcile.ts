@@ -7,7 +7,11 @@ export async function reconcile() {
   const now = new Date().toISOString();
   const table = "main/customers";
   const { records } = await commons.db.read({ table, query: "check_at <= $now", params: { now }, orderBy: "check_at", limit: CUSTOMERS_MAX });
-  for (const { id, nonce } of records) {
+  // `SetPlan` may have added a price that was unknown when a customer was last read.
+  const { count } = await commons.db.count({ table: "main/prices" });
+  const outdated = await commons.db.read({ table, query: "prices_compared < $count", params: { count }, limit: CUSTOMERS_MAX });
+  const due = new Map([...records, ...outdated.records].slice(0, CUSTOMERS_MAX).map(({ id, nonce }) => [id, nonce]));
+  for (const [id, nonce] of due) {
     try {
       await commons.function.call({ name: "sync", request: { user: id } }, { key: `sync ${nonce}` });
     } catch (error) {

@@ -2,7 +2,7 @@ import type { Test } from "commons-client";
 import type { Session, StripeCustomer, Subscription } from "../api.js";
 
 export const secrets = { stripe: "sk_test_1", webhook: "whsec_1" };
-export const env = { STRIPE_KEY: "secret:stripe", STRIPE_WEBHOOK_SECRET: "secret:webhook", GRACE_DAYS: "0.125" };
+export const env = { STRIPE_KEY: "secret:stripe", STRIPE_WEBHOOK_SECRET: "secret:webhook", GRACE_DAYS: "0.125", WHILE_PAUSED: "free" };
 
 type Form = Record<string, string>;
 type Signing = { payload: string; secret: string; timestamp: number };
@@ -29,6 +29,9 @@ class Stripe {
   events: string[] = [];
   isDown = false;
   hasSearch = true;
+  searches = 0;
+  /** The status with which each URL that contains a text is refused. */
+  refusals = new Map<string, number>();
   /** Runs once for a route, after its answer is decided and before it is sent. */
   meanwhile = new Map<string, () => unknown>();
   #answers = new Map<string, string | undefined>();
@@ -38,9 +41,10 @@ class Stripe {
     if (request.headers.get("Authorization") !== `Bearer ${secrets.stripe}`) return new Response("wrong key", { status: 401 });
     const url = new URL(request.url);
     const form = Object.fromEntries(request.method === "POST" ? await request.formData() : url.searchParams) as Form;
-    const id = url.pathname.match(/[a-z]+_\d+/)?.[0] ?? "ID";
+    const id = url.pathname.match(/[a-z]+_\d+|price_\w+/)?.[0] ?? "ID";
     const route = `${request.method} ${url.pathname.replace(id, "ID")}`;
     library.recordRequest?.({ route, version: request.headers.get("Stripe-Version"), form });
+    for (const [text, status] of this.refusals) if (request.url.includes(text)) return new Response("refused", { status });
 
     const key = request.headers.get("Idempotency-Key") ?? crypto.randomUUID();
     if (!this.#answers.has(key)) this.#answers.set(key, JSON.stringify(this.#run(route, id, form)));
@@ -58,11 +62,16 @@ class Stripe {
         this.customers.push({ id: `cus_${this.customers.length}`, metadata: { user: form["metadata[user]"] } });
         return this.customers.at(-1);
       case "GET /v1/customers/search": {
+        this.searches++;
         const user: string = JSON.parse(form.query.replace('metadata["user"]:', "")).toLowerCase();
         return this.hasSearch ? { data: this.customers.filter((one) => one.metadata?.user.toLowerCase() === user) } : undefined;
       }
       case "GET /v1/customers/ID":
         return find(this.customers);
+      case "POST /v1/customers/ID":
+        return Object.assign(find(this.customers), { metadata: form["metadata[user]"] ? { user: form["metadata[user]"] } : undefined });
+      case "GET /v1/prices/ID":
+        return items(id).data[0].price;
       case "DELETE /v1/customers/ID":
         return find(this.customers).deleted ? undefined : this.deleteCustomer(id);
       case "POST /v1/checkout/sessions":
@@ -73,12 +82,22 @@ class Stripe {
         return find(this.sessions);
       case "POST /v1/checkout/sessions/ID/expire":
         return find(this.sessions).status === "open" ? Object.assign(find(this.sessions), { status: "expired", url: null }) : undefined;
-      case "GET /v1/subscriptions":
-        return { data: this.subscriptions.filter((one) => one.customer === form.customer && (form.status === "all" || one.status !== "canceled")) };
-      case "POST /v1/subscriptions/ID":
-        return this.change({ cancel_at: form.cancel_at_period_end ? find(this.subscriptions).items.data[0].current_period_end : null });
+      case "GET /v1/subscriptions": {
+        const found = this.subscriptions.filter((one) => one.customer === form.customer && (form.status === "all" || one.status !== "canceled"));
+        return { data: form["expand[0]"] === "data.latest_invoice" ? found : found.map((one) => ({ ...one, latest_invoice: "in_1" })) };
+      }
+      case "POST /v1/subscriptions/ID": {
+        const one = find(this.subscriptions);
+        return one.schedule ? undefined : this.change({ cancel_at: form.cancel_at_period_end ? one.items.data[0].current_period_end : null }, one);
+      }
       case "DELETE /v1/subscriptions/ID":
-        return find(this.subscriptions).status === "canceled" ? undefined : this.change({ status: "canceled" });
+        return find(this.subscriptions).status === "canceled" ? undefined : this.change({ status: "canceled" }, find(this.subscriptions));
+      case "DELETE /v1/subscription_items/ID": {
+        const one = this.subscriptions.find(({ items }) => find(items.data))!;
+        return this.change({ items: { data: one.items.data.filter((item) => item.id !== id) } }, one);
+      }
+      case "POST /v1/subscription_schedules/ID/release":
+        return this.change({ schedule: null }, this.subscriptions.find(({ schedule }) => schedule === id));
       case "POST /v1/billing_portal/sessions":
         return { url: `https://portal.example/${form.customer}` };
     }
@@ -117,7 +136,11 @@ class Stripe {
   }
 }
 
-const items = (price: string) => ({ data: [{ price: { id: price }, current_period_end: now() + 7200 }] });
+let itemCount = 0;
+/** The prices `price_max` and `price_max_2028` both belong to the product `prod_max`. */
+const items = (...prices: string[]) => ({
+  data: prices.map((id) => ({ id: `si_${itemCount++}`, price: { id, product: `prod_${id.split("_")[1]}` }, current_period_end: now() + 7200 })),
+});
 
 async function open(t: Test) {
   const stripe = new Stripe();
@@ -306,4 +329,109 @@ export const onlySignedEventsGiveEntitlements = (t: Test) =>
     await t.rejects(owner.setPlan({ id: "max", name: "Max", price: "price_pro", entitlements: {} }), "price_taken");
     const closed = await t.together([ann.forgetUser({ user: "ann" }), ann.setPlan({ id: "free", name: "Mine", entitlements: {} })]);
     t.equal(closed.map(({ error }) => error?.code), [403, 403]);
+  });
+
+type Change = Partial<Subscription>;
+const invoice = (status: string, billing_reason = "subscription_cycle") => ({ latest_invoice: { status, billing_reason } });
+const paused = { pause_collection: { behavior: "void" } };
+
+/**
+ * What is done to a paid subscription of the plan `max`, the plan and the status that follow, and what `Cancel` then does.
+ * `beside` adds a newer subscription, which must stay as it is.
+ */
+const dashboardActions = (): [action: string, change: Change & { beside?: Change }, state: string, cancellation: string][] => [
+  ["sell another product", { beside: { items: items("price_other"), trial_start: now() } }, "max active", "ends with the period"],
+  ["sell only another product", { status: "canceled", beside: { items: items("price_other") } }, "free canceled", "ended"],
+  ["add another product as an item", { items: items("price_other", "price_max") }, "max active", "has_other_products"],
+  ["raise the price", { items: items("price_max_2028") }, "max active", "ends with the period"],
+  ["move to a new price of another plan", { items: items("price_pro_2028") }, "pro active", "ends with the period"],
+  ["move to an unknown product", { items: items("price_other") }, "max active", "has_other_products"],
+  ["cancel in a year", { cancel_at: now() + 365 * 86_400 }, "max active", "ends with the period"],
+  ["cancel before the period ends", { cancel_at: now() + 3600 }, "max active", "ends earlier"],
+  ["schedule a downgrade", { schedule: "sched_1" }, "max active", "ends with the period"],
+  ["pause collection in a paid period", { ...paused, ...invoice("paid") }, "max active", "ends with the period"],
+  ["pause collection beyond it", { ...paused, ...invoice("void") }, "free active", "ended"],
+  ["pause the subscription", { status: "paused" }, "free paused", "ended"],
+  ["wait for the first bank debit", invoice("open", "subscription_create"), "max active", "ends with the period"],
+  ["lose the first bank debit", invoice("void", "subscription_create"), "free active", "ended"],
+  ["waive an invoice", invoice("void"), "max active", "ends with the period"],
+  ["give up collecting", { status: "unpaid" }, "free unpaid", "ended"],
+  ["use a status of the future", { status: "under_review" }, "max under_review", "ends with the period"],
+];
+
+function endOf({ status, cancel_at, items }: Subscription) {
+  if (status === "canceled") return "ended";
+  if (!cancel_at || cancel_at > items.data[0].current_period_end) return "renews";
+  return cancel_at === items.data[0].current_period_end ? "ends with the period" : "ends earlier";
+}
+
+export const actionsInTheDashboardNeitherDowngradeAPayerNorTouchAnotherProduct = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, owner } = await open(t);
+    const billed = (product: string) =>
+      stripe.subscriptions.filter((one) => one.status !== "canceled" && one.items.data.some(({ price }) => price.product === product)).map(endOf);
+    for (const [user, { beside, ...change }, state, cancellation] of dashboardActions()) {
+      stripe.pay((await owner.checkout({ user, plan: "max", return_url })).url);
+      await owner.refresh({ user });
+      const [ours] = stripe.subscriptions;
+      if (beside) stripe.subscriptions.unshift({ ...ours, id: `sub_${stripe.subscriptions.length}`, ...beside });
+      stripe.change(change, ours);
+      const others = billed("prod_other");
+
+      await owner.refresh({ user });
+      const { plan, status, trial_available } = await owner.status({ user });
+      const cancelled = await owner.cancel({ user }).then(() => endOf(ours), (error) => error.reason);
+      t.equal([user, `${plan} ${status}`, trial_available, cancelled], [user, state, true, cancellation]);
+      await owner.forgetUser({ user });
+      t.equal([user, billed("prod_max"), billed("prod_pro"), billed("prod_other")], [user, [], [], others]);
+    }
+    t.equal(stripe.customers.filter(({ metadata }) => metadata), []);
+  });
+
+export const aNewPriceAppliesAfterSetPlanEvenWithARestrictedKey = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, owner, deliver, checkout, state } = await open(t);
+    stripe.refusals.set("/prices/", 403).set("latest_invoice", 403);
+    stripe.pay(await checkout("max"));
+    await deliver();
+    stripe.change({ items: items("price_team") });
+    await deliver();
+    t.equal(await state(), "max active");
+    await owner.setPlan({ id: "team", name: "Team", price: "price_team", entitlements: {} });
+    await t.advance("61m");
+    t.equal(await state(), "team active");
+  });
+
+export const aCustomerThatStripeLacksIsReportedAndCanBeLinkedAgain = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, owner, ann, deliver, checkout, state } = await open(t);
+    stripe.pay(await checkout("max"));
+    await deliver();
+    await t.rejects(owner.relink({ user: "ann", customer: null }), "already_subscribed");
+    await t.rejects(owner.relink({ user: "bob", customer: "cus_0" }), "customer_taken");
+    stripe.refusals.set("cus_0", 404);
+    for (const call of [() => checkout("pro"), () => ann.cancel(), () => ann.refresh(), () => ann.portal({ return_url })]) {
+      await t.rejects(call(), "customer_missing");
+    }
+    t.equal(await state(), "max active");
+
+    stripe.customers.push({ id: "cus_1" });
+    stripe.change({ items: items("price_pro") }).customer = "cus_1";
+    await owner.relink({ user: "ann", customer: "cus_1" });
+    t.equal(await state(), "pro active");
+
+    stripe.refusals.set("cus_1", 404);
+    await t.rejects(owner.forgetUser({ user: "ann" }), "customer_missing");
+    await owner.relink({ user: "ann", customer: null });
+    t.equal((await t.owner.service("under-test.db").count({ table: "main/customers" })).count, 0);
+  });
+
+export const refreshSearchesOnceForEachUser = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, ann, checkout } = await open(t);
+    stripe.refusals.set("/search", 429);
+    await t.rejects(checkout("max"), "stripe_busy");
+    stripe.refusals.clear();
+    for (let round = 0; round < 3; round++) await ann.refresh();
+    t.equal(stripe.searches, 1);
   });
