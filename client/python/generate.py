@@ -21,7 +21,8 @@ Json = dict[str, Any]
 HERE = Path(__file__).resolve().parent
 PACKAGE = "commons_client"
 BANNER = "# Generated from the OpenAPI document by `cargo xtask clients`. Do not edit."
-EXPORTS = "Actor Commons CommonsError IgnoredFieldsWarning Installation Run Stream Transaction Watcher Worker".split()
+EXPORTS = """Actor Commons CommonsError IgnoredFieldsWarning Installation Invocation Refusal Run Stream Transaction
+Watcher Worker""".split()
 # The method of the runtime's `Service` for each kind of endpoint.
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
@@ -239,6 +240,7 @@ def package_module(tags: list[Json]) -> str:
         "from ._runtime.client import Client as _Client",
         "from ._runtime.errors import CommonsError, IgnoredFieldsWarning",
         "from ._runtime.installation import Installation",
+        "from ._runtime.server import Invocation, Refusal",
         "from ._runtime.stream import Stream",
         "from ._runtime.transaction import Transaction",
         "from ._runtime.worker import Worker",

@@ -3,6 +3,7 @@
 import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
 import { keepUndefined } from "./ids.js";
+import { serveEndpoints } from "./serve.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
 import { Transport } from "./transport.js";
@@ -56,14 +57,15 @@ export class Client {
   }
 
   /**
-   * Returns the methods of an installed package, or with `NAME.SERVICE` those of a service inside it.
+   * Returns the methods of an installed package, or with `NAME.SERVICE` those of a service inside it. Its
+   * workers reach the host's services as `NAME.host.SERVICE`.
    * @param {string} name
    */
   service(name) {
-    if (typeof name !== "string" || !/^[\w-]+(\.\w+)?$/.test(name)) {
+    if (typeof name !== "string" || !/^[\w-]+(\.host\.[\w-]+|\.\w+)?$/.test(name)) {
       throw new TypeError(`service: ${JSON.stringify(name)} is not the name of an installation`);
     }
-    const inner = name.slice(name.indexOf(".") + 1);
+    const inner = name.slice(name.lastIndexOf(".") + 1);
     if (Object.hasOwn(this.#services, inner)) return this.#methods(name, this.#services[inner]);
     // The client does not know which endpoints write, so every call gets an idempotency key.
     return new Proxy({}, {
@@ -91,7 +93,7 @@ export class Client {
     /** @type {Call} */
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
-      const options = { ...given, ...this.#auth.caller, isPaid: service === "ai" };
+      const options = { ...given, ...this.#auth.caller, isPaid: /(^|\.)ai$/.test(service) };
       request = keepUndefined(service, name, request, () => this.#edition);
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
@@ -136,6 +138,16 @@ export class Client {
    */
   work(request, handler, options) {
     return runWorker(Reflect.get(/** @type {object} */ (this), "event"), request, handler, options);
+  }
+
+  /**
+   * Serves the endpoints of an installation.
+   * @param {string} name
+   * @param {import("./serve.js").WorkerHandlers} handlers
+   * @param {import("./serve.js").ServeOptions} [options]
+   */
+  serve(name, handlers, options) {
+    return serveEndpoints(this.#transport, name, handlers, options);
   }
 
   /** The address of the node that the next call tries first. */

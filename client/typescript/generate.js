@@ -6,9 +6,9 @@ import { methodName } from "./client.js";
 import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "client.js", "ids.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
+const SOURCES = ["actor.js", "auth.js", "client.js", "ids.js", "positions.js", "serve.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
-const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "serving.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 
@@ -109,6 +109,10 @@ function declarations(document) {
     comment("Runs `callback` as one transaction of a database, and runs it again if what it read has changed."),
     `transaction<R, Database extends IfDeclared<DatabaseName, string> = IfDeclared<DatabaseName, string>>(database: Database, callback: (tx: IfDeclared<TypedTransaction<Database>, Transaction>) => R | Promise<R>, options?: Omit<CallOptions, "idempotencyKey">): Promise<R>;`,
     document.tags.some(({ name }) => name === "service") ? [] : [comment("Returns the methods of an installed package."), "readonly service: ServiceFactory<CallOptions, StreamOptions>;"],
+    document.tags.some(({ name }) => name === "serve") ? [] : [
+      comment("Serves the endpoints of an installation until `signal` aborts, and then finishes the calls that it has taken."),
+      "serve<Name extends string>(name: Name, handlers: WorkerHandlers<Name>, options?: { concurrency?: number; signal?: AbortSignal }): Promise<void>;",
+    ],
     document.tags.some(({ name }) => name === "auth") ? [] : [comment("The end user's session."), "readonly auth: Auth;"],
   ];
   const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
@@ -122,6 +126,8 @@ function declarations(document) {
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
     'import type { ActorFactory, WorkflowFactory } from "./types.js";',
     'export type { ActorFactory, ActorRef, RunRef, Stored, Update, Watcher, WatchOptions, WorkflowOf } from "./types.js";\n',
+    'import type { WorkerHandlers } from "./serving.js";',
+    'export { Refusal, type Invocation } from "./serving.js";',
     'import type { ServiceFactory } from "./installations.js";',
     'export type { Handler, HandlerContext } from "./installations.js";\n',
     comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
@@ -140,7 +146,7 @@ function declarations(document) {
     'import type { TestOf } from "./test.js";',
     'export type { Duration, Outcome, TestUser } from "./test.js";',
     comment("What a test of `commons test` receives."),
-    'export type Test = TestOf<Omit<Commons, "auth" | "node" | "work">>;\n',
+    'export type Test = TestOf<Omit<Commons, "auth" | "node" | "serve" | "work">>;\n',
     comment("The methods of every service."),
     `export interface Services${OPTIONS} ${block(services(document).map(service))}\n`,
     "export interface Commons extends Services {}",
@@ -157,6 +163,7 @@ function code(document) {
   const table = Object.fromEntries(services(document).map(([name, , endpoints]) => [name, methods(endpoints)]));
   return [
     'import { Client } from "./client.js";',
+    'export { Refusal } from "./serve.js";',
     'export { CommonsError } from "./transport.js";\n',
     `const ENDPOINTS = ${JSON.stringify(table, null, 2)};\n`,
     `export class Commons extends Client ${block([`constructor(options) ${block(["super(ENDPOINTS, options);"])}`])}`,

@@ -42,11 +42,12 @@ type Implied<Name, Needed> = Name extends "host.db" ? ("read" extends Needed ? "
 
 type ServiceOf<Name, ForCall, ForStream> = Name extends keyof Installations
   ? { readonly [Endpoint in keyof Installations[Name]]: Method<Installations[Name][Endpoint], ForCall> }
+  : Name extends `${string}.host.${infer Service extends keyof Services}` ? BuiltIn<ForCall, ForStream>[Service]
   : Name extends `${string}.${infer Service extends keyof Services}`
     ? Only<BuiltIn<ForCall, ForStream>[Service], Allowed<Name>>
     : Readonly<Record<Allowed<Name>, UntypedMethod<ForCall>>>;
 
-type ServiceName = [keyof Installations] extends [never] ? string : keyof Installations | `${keyof Installations}.${Inner}` | keyof HostNeeds;
+type ServiceName = [keyof Installations] extends [never] ? string : keyof Installations | `${keyof Installations}.${Inner | `host.${string}`}` | keyof HostNeeds;
 
 /** Once the project has installations, a name is checked unless it is computed. */
 export type ServiceFactory<ForCall, ForStream> = <Name extends string>(

@@ -1,6 +1,7 @@
 """The base classes of the generated client and of its services."""
 
 import ssl
+import threading
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, Self
@@ -8,6 +9,7 @@ from typing import Any, ClassVar, Self
 from . import codec
 from .actor import Actor
 from .installation import Installation
+from .server import Handlers, serve
 from .stream import Stream
 from .transaction import T, Transaction, run
 from .transport import Exchange, Transport
@@ -35,6 +37,14 @@ class Client:
     def service(self, name: str) -> Installation:
         """Returns an installed package, whose endpoints are its methods."""
         return Installation(self._transport, name)
+
+    def serve(self, name: str, handlers: Handlers, concurrency: int = 1, stop: threading.Event | None = None) -> None:
+        """Serves the endpoints of an installation on `concurrency` threads. Each handler gets `(request, call)`.
+
+        Once `stop` is set, or without it at SIGTERM or SIGINT, this finishes its calls and returns. It reconnects for
+        as long as that takes, and raises `CommonsError` if the cluster refuses the worker.
+        """
+        serve(self._transport, name, handlers, concurrency, stop)
 
     def transaction(self, database: str, callback: Callable[[Transaction], T]) -> T:
         """Runs `callback` as one transaction of a database, and runs it again if what it read has changed."""

@@ -15,7 +15,7 @@ class Installation:
     """An installed package. Each attribute calls an endpoint: `list_slots` calls `ListSlots`."""
 
     def __init__(self, transport: Transport, name: str) -> None:
-        if not re.fullmatch(r"[\w-]+(\.\w+)?", name, re.ASCII):
+        if not re.fullmatch(r"[\w-]+(\.host\.[\w-]+|\.\w+)?", name, re.ASCII):
             raise ValueError(f"service: {name!r} is not the name of an installation")
         self._transport, self._name = transport, name
 

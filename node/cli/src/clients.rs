@@ -1,10 +1,10 @@
 //! `commons client` writes a client library, so that nobody needs the repository to get one.
 //!
-//! The binary holds the clients' sources and generators. A generator is written in its client's language, so this needs
-//! Python or Node.js, as the client itself does. The client covers the services of this binary, including your own.
+//! The binary holds the clients' sources and generators. Those of Python and JavaScript are written in that language,
+//! so they need Python or Node.js. The client covers the services of this binary, including your own.
 
 use crate::failure::Failure;
-use crate::{linked, output};
+use crate::{go_client, linked, output};
 use clap::{Args, ValueEnum};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -26,6 +26,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/python/runtime/errors.py",
     "client/python/runtime/installation.py",
     "client/python/runtime/resume.py",
+    "client/python/runtime/server.py",
     "client/python/runtime/stream.py",
     "client/python/runtime/transaction.py",
     "client/python/runtime/transport.py",
@@ -44,7 +45,9 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/react.d.ts",
     "client/typescript/react.js",
     "client/typescript/refine.js",
+    "client/typescript/serve.js",
     "client/typescript/server.d.ts",
+    "client/typescript/serving.d.ts",
     "client/typescript/socket.js",
     "client/typescript/streams.js",
     "client/typescript/tables.d.ts",
@@ -67,18 +70,20 @@ enum Language {
     /// An npm package with TypeScript types; needs node
     #[value(alias = "typescript")]
     Javascript,
+    /// A Go module that uses only the standard library
+    Go,
 }
 
 #[derive(Args)]
 pub struct Write {
     /// The client's language
     language: Language,
-    /// Where to write it [default: the current folder for the wheel, and commons-client for the package]
+    /// Where to write it [default: the current folder for the wheel, and commons-client for the others]
     #[arg(value_name = "DIR")]
     folder: Option<PathBuf>,
 }
 
-/// Prints the path of the wheel or the package.
+/// Prints the path of the wheel, the package or the module.
 pub fn run(asked: &Write) -> Result<(), Failure> {
     write(asked).map(|path| output::line(&path))
 }
@@ -89,9 +94,19 @@ pub(crate) fn write_package(folder: PathBuf) -> Result<String, Failure> {
 }
 
 fn write(asked: &Write) -> Result<String, Failure> {
-    let sources = tempfile::tempdir().and_then(|sources| unpack(sources.path()).map(|()| sources));
-    let sources = sources.map_err(|why| Failure::Run(format!("cannot write to the temporary folder: {why}")))?;
-    generate(asked, sources.path())
+    let default = if let Language::Python = asked.language { "." } else { "commons-client" };
+    let folder = asked.folder.as_deref().unwrap_or(Path::new(default));
+    match asked.language {
+        Language::Python => {
+            return generate("python3", "client/python/generate.py", |services| [folder.into(), services]);
+        }
+        Language::Javascript => {
+            check_replaceable(folder)?;
+            generate("node", "client/typescript/generate.js", |services| [services, folder.into()])?;
+        }
+        Language::Go => go_client::write(folder)?,
+    }
+    Ok(folder.display().to_string())
 }
 
 fn unpack(folder: &Path) -> std::io::Result<()> {
@@ -104,25 +119,18 @@ fn unpack(folder: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-fn generate(asked: &Write, sources: &Path) -> Result<String, Failure> {
-    let [services, account] = ["openapi.json", "client/account.openapi.json"].map(|path| sources.join(path));
-    let folder = |default: &str| asked.folder.clone().unwrap_or(default.into());
-    let (program, arguments) = match asked.language {
-        Language::Python => ("python3", [sources.join("client/python/generate.py"), folder("."), services, account]),
-        Language::Javascript => {
-            check_replaceable(&folder("commons-client"))?;
-            ("node", [sources.join("client/typescript/generate.js"), services, folder("commons-client"), account])
-        }
-    };
-    let ran = Command::new(program).args(&arguments).output();
+/// Runs a generator, and returns what it prints. `arguments` gets the path of the services' OpenAPI document.
+fn generate(program: &str, script: &str, arguments: impl FnOnce(PathBuf) -> [PathBuf; 2]) -> Result<String, Failure> {
+    let sources = tempfile::tempdir().and_then(|sources| unpack(sources.path()).map(|()| sources));
+    let sources = sources.map_err(|why| Failure::Run(format!("cannot write to the temporary folder: {why}")))?;
+    let [script, services, account] =
+        [script, "openapi.json", "client/account.openapi.json"].map(|path| sources.path().join(path));
+    let ran = Command::new(program).arg(script).args(arguments(services)).arg(account).output();
     let ran = ran.map_err(|why| Failure::Usage(format!("cannot run {program}, which this client needs: {why}")))?;
     if !ran.status.success() {
         return Err(Failure::Run(format!("{program} failed: {}", String::from_utf8_lossy(&ran.stderr).trim())));
     }
-    Ok(match asked.language {
-        Language::Python => String::from_utf8_lossy(&ran.stdout).trim().into(),
-        Language::Javascript => arguments[2].display().to_string(),
-    })
+    Ok(String::from_utf8_lossy(&ran.stdout).trim().into())
 }
 
 /// Fails unless `folder` is empty or holds an earlier copy of the npm package. The package's `index.js`, `package.json`

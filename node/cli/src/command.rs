@@ -49,7 +49,7 @@ pub enum Command {
     Project(super::project::Verb),
     /// Test a project in memory, under seeded faults
     Test(super::fault_test::Test),
-    /// Write the Python or the JavaScript client to a folder
+    /// Write the Python, JavaScript or Go client to a folder
     Client(super::clients::Write),
     /// Deploy and call functions, and read their logs
     Function(Inside<super::function::Verb>),

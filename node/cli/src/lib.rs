@@ -31,6 +31,8 @@ mod first_stage;
 #[cfg(target_os = "macos")]
 mod full_sync;
 mod function;
+mod go_client;
+mod go_types;
 mod help;
 mod linked;
 mod local_nodes;

@@ -25,6 +25,16 @@ async fn the_python_client_installs_from_its_wheel_and_works() -> Result<()> {
 }
 
 #[tokio::test]
+async fn workers_in_python_and_javascript_serve_endpoints() -> Result<()> {
+    let python = Environment::new()?;
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let mut program = python.program("serving.py");
+    program.env("COMMONS_BIN", tests::binary::commons()?);
+    run(program, &[&node]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_python_worker_finishes_a_thousand_jobs_while_a_node_is_killed() -> Result<()> {
     let python = Environment::new()?;
     let cluster = Cluster::start(Size { nodes: 3, groups: 1 }, None).await?;

@@ -18,7 +18,7 @@ use wire::Kind;
 
 /// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
 /// may declare the same name.
-const SOURCES: [&str; 12] = [
+const SOURCES: [&str; 13] = [
     include_str!("../../../../../client/typescript/transport.js"),
     include_str!("../../../../../client/typescript/ids.js"),
     include_str!("../../../../../client/typescript/auth.js"),
@@ -27,6 +27,7 @@ const SOURCES: [&str; 12] = [
     include_str!("../../../../../client/typescript/streams.js"),
     include_str!("../../../../../client/typescript/transaction.js"),
     include_str!("../../../../../client/typescript/worker.js"),
+    include_str!("../../../../../client/typescript/serve.js"),
     include_str!("../../../../../client/typescript/actor.js"),
     include_str!("../../../../../client/typescript/watcher.js"),
     include_str!("../../../../../client/typescript/workflow.js"),
@@ -35,7 +36,7 @@ const SOURCES: [&str; 12] = [
 
 /// The exports. The default URL is the directory from which the module was loaded.
 const ENTRY: &str = r#"
-export { CommonsError };
+export { CommonsError, Refusal };
 
 export class Commons extends Client {
   constructor(options = {}) {

@@ -1,0 +1,3 @@
+module commons
+
+go 1.19
