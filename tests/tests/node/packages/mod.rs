@@ -6,6 +6,7 @@ mod contract;
 mod handlers;
 mod isolation;
 mod journals;
+mod own;
 mod probe;
 mod pushing;
 mod shipped;
