@@ -22,6 +22,7 @@ const REFUSALS: Record<string, "later" | "failed" | "unknown"> = {
   bad_header: "failed",
   missing_field: "failed",
   recipient_suppressed: "failed",
+  sender_not_allowed: "failed",
   spam: "failed",
   delivery_unknown: "unknown",
 };
@@ -111,12 +112,13 @@ async function compose({ id, kind }: Mail, user: User) {
   const count = cursor ? (await commons.db.count(filter)).count : records.length;
   const paragraphs = records.map(({ title, body, url }) => [title, body, url].filter(Boolean).join("\n"));
   if (count > records.length) paragraphs.push(`Your inbox has ${count - records.length} more.`);
-  if (kind !== "essential") {
-    const { url } = (await commons.function.describe({ name: "unsubscribe" })).function;
-    paragraphs.push(`Unsubscribe: ${url}?token=${user.token}`);
-  }
   const subject = count > 1 ? `${count} new notifications` : records[0].title.replace(/[\s\p{Cc}]+/gu, " ");
-  return { subject, text_body: paragraphs.join("\n\n") };
+  const text = paragraphs.join("\n\n");
+  if (kind === "essential") return { subject, text_body: text };
+
+  const { url } = (await commons.function.describe({ name: "unsubscribe" })).function;
+  const link = `${url}?token=${user.token}`;
+  return { subject, text_body: `${text}\n\nUnsubscribe: ${link}`, unsubscribe_url: link };
 }
 
 /** Lets a call give `undefined` for something that does not exist. */

@@ -86,18 +86,19 @@ export const digestsGoOnAfterARestoreOfTheDatabase = (t: Test) =>
     t.equal((await outbox()).map(({ subject }) => subject), ["Later"]);
   });
 
-export async function aMailWaitsForTheHourlyAllowance(t: Test) {
+export async function aMailWaitsForTheHourlyAllowanceOfItsClass(t: Test) {
   const { notify, outbox, checkMailed } = await open(t);
   await sleepUntil(t, new Date().setUTCMinutes(60));
   await t.withoutFaults(async () => {
     const cc = Array.from({ length: 24 }, (_, index) => `reader${index}@example.com`);
     for (let sent = 0; sent < 100; sent += 25) await t.owner.email.send({ from: "Shop", to: "bob@example.com", cc, subject: "News", text_body: "News" });
   });
-  await notify("Paid");
+  await Promise.all([notify("Paid", { essential: true }), notify("Offer")]);
   await t.advance("10m");
-  t.equal((await outbox()).length, 4);
+  t.equal((await t.owner.email.messages()).messages.length, 5);
+  t.ok((await outbox()).every(({ subject }) => subject !== "Paid"));
   await t.advance("2h");
-  await checkMailed(["Paid"]);
+  await checkMailed(["Paid", "Offer"]);
 }
 
 export const aPersonCanUnsubscribeButAScannerCannot = (t: Test) =>
@@ -106,27 +107,20 @@ export const aPersonCanUnsubscribeButAScannerCannot = (t: Test) =>
     await ann.setPreferences({ categories: { news: "digest" }, digest_hour: (new Date().getUTCHours() + 3) % 24 });
     await Promise.all([notify("Welcome"), notify("News", { category: "news" })]);
     await t.advance("1m");
-    const { pathname, search } = new URL((await outbox())[0].text_body.split("Unsubscribe: ")[1]);
+    const [{ text_body, unsubscribe_url }] = await outbox();
+    t.equal(text_body.split("Unsubscribe: ")[1], unsubscribe_url);
+    const { pathname, search } = new URL(unsubscribe_url);
     const visit = async (query: string, init?: RequestInit) => (await t.fetch(pathname + query, init)).text();
-    const linkIn = (html: string) => html.match(/href="(.*?)"/)![1].replace("&amp;", "&");
-    const click = { headers: { "Sec-Fetch-Site": "cross-site" } };
-
-    const scanned = linkIn(await visit(search));
-    await visit(scanned, click);
-    await t.sleep("5s");
-    t.ok((await visit(scanned)).includes("You are still subscribed"));
-    await visit(scanned, { headers: { "Sec-Fetch-Site": "none" } });
-    await visit(scanned, { ...click, method: "HEAD" });
-    await visit(scanned, { headers: { ...click.headers, "Sec-Purpose": "prefetch" } });
-    await t.sleep("1h");
-    await visit(scanned, click);
-    t.equal((await t.fetch(`${pathname}?token=ann`)).status, 404);
-    t.equal((await ann.preferences()).unsubscribed, false);
+    const oneClick = { method: "POST", body: "List-Unsubscribe=One-Click" };
 
     const page = await visit(search);
-    t.ok(page.includes("Tea &#60;&#38;&#62; Co"), page);
-    await t.sleep("3s");
-    t.ok((await visit(linkIn(page), click)).includes("You are unsubscribed"));
+    t.ok(page.includes("Tea &#60;&#38;&#62; Co") && page.includes('<form method="post">'), page);
+    await visit(search, { method: "HEAD" });
+    await visit(`${search}&List-Unsubscribe=One-Click&shown=${Date.now() - 5000}`, { headers: { "Sec-Fetch-Site": "cross-site" } });
+    t.equal((await t.fetch(`${pathname}?token=ann`, oneClick)).status, 404);
+    t.equal((await ann.preferences()).unsubscribed, false);
+
+    t.ok((await visit(search, oneClick)).includes("You are unsubscribed"));
     await Promise.all([notify("Offer"), notify("Card declined", { essential: true })]);
     await t.advance("3h");
     await ann.setPreferences({ unsubscribed: false });

@@ -15,6 +15,14 @@ endpoints! { email since(Format::V4) [BuiltIn]:
     internal sensitive Handler Submit(SubmitRequest) -> SendResponse;
     internal sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
     internal sensitive Query Screen(ScreenRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
+    since(Format::V7) {
+        internal sensitive Command CountVisitor(CountVisitorRequest) -> CountVisitorResponse,
+            key(sign_in_allowance, "the account's allowance");
+    }
+}
+
+fn sign_in_allowance<R>(_: &R) -> String {
+    "~email.sign_in_per_hour".into()
 }
 
 fn suppressed<R>(_: &R) -> String {
@@ -25,7 +33,9 @@ fn suppressed<R>(_: &R) -> String {
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
 /// An address is malformed. The detail names the field.
 pub const BAD_ADDRESS: Reason = Reason::bad_request("bad_address");
-/// A header has a line break or another control character, or an attachment's type is malformed.
+/// `from` has an address that the operator has not given to the account.
+pub const SENDER_NOT_ALLOWED: Reason = Reason::forbidden("sender_not_allowed");
+/// A header has a control character, an attachment's type is malformed, or `unsubscribe_url` cannot be used.
 pub const BAD_HEADER: Reason = Reason::bad_request("bad_header");
 /// The bodies have more than 512 KiB together, or more than 1,000 KiB with the attachments.
 pub const TOO_LARGE: Reason = Reason::too_large("too_large");
@@ -44,6 +54,8 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 pub(super) const BODIES_BYTES_MAX: usize = 512 << 10;
 pub(super) const MAIL_BYTES_MAX: usize = 1000 << 10;
+/// A URL must fit into one line of a header.
+pub(super) const URL_BYTES_MAX: usize = 900;
 
 const FROM: Bound = Bound::chars(1, 128).missing(MISSING_FIELD, "Missing from name");
 const TO: Bound = Bound::bytes(1, 320).missing(BAD_ADDRESS, "Invalid to address");
@@ -59,7 +71,7 @@ api_types! {
     /// It is sent at most once for each request id. The reply comes when the first attempt has ended, or after 5
     /// seconds. A provider that is temporarily unavailable is tried again for about 15 hours.
     pub struct SendRequest {
-        /// The sender's name. The sender's address is set by the operator.
+        /// The sender's name, or `Billing <billing@example.com>` with an address that the operator has given to the account.
         #[schemars(transform = FROM.on())]
         pub from: String,
         /// The recipient, as `joe@example.com` or `Joe Blogs <joe@example.com>`. The other addresses have the same forms.
@@ -86,6 +98,10 @@ api_types! {
         /// The attached files. The files and the bodies may total at most 1,000 KiB.
         #[schemars(transform = Bound::items(0, 10).on())]
         pub attachments: Vec<Attachment>,
+        /// The URL to which a mail program sends a POST to unsubscribe this recipient (RFC 8058). With it, the mail counts
+        /// towards `email.subscribed_per_hour`, and cannot have `cc` or `bcc`.
+        #[schemars(transform = Bound::bytes(0, URL_BYTES_MAX).on())]
+        pub unsubscribe_url: String,
     }
 
     /// A file in a mail.
@@ -108,7 +124,7 @@ api_types! {
         /// `sent` if the provider has the mail, `queued` if it is still being tried, or `stored` if it is in the
         /// development outbox.
         pub status: String,
-        /// The reason why the last attempt failed, if the mail is queued.
+        /// The reason why the last attempt failed, if the mail is queued, or else a warning about `from`.
         pub detail: String,
     }
 
@@ -230,6 +246,23 @@ api_types! {
         /// The body as plain text.
         #[schemars(transform = BODY.on())]
         pub text: String,
+    }
+
+    /// Count a visitor's request for sign-in mail.
+    #[doc(hidden)]
+    pub struct CountVisitorRequest {
+        /// The visitor's IPv4 address or IPv6 network.
+        #[schemars(transform = Bound::bytes(0, 64).on())]
+        pub network: String,
+        /// The account's allowance.
+        pub limit: u64,
+    }
+
+    /// Whether the visitor may have the mail.
+    #[doc(hidden)]
+    pub struct CountVisitorResponse {
+        /// If the request is refused, the time until the next hour.
+        pub wait_ms: Option<u32>,
     }
 
     /// Refuse further mail to an address.

@@ -12,6 +12,9 @@ mod service;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub use service::count_visitor;
+#[cfg(feature = "implementation")]
 pub use service::{Fallback, Route, route, service, with_fallback};
 
 /// What the tests need of the implementation. It can change in any release.

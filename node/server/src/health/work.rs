@@ -7,6 +7,8 @@ use std::time::Duration;
 
 /// Before format 7, a trigger stores its position after each batch of events, which may take ten minutes.
 const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
+/// The doctor names so many used-up allowances, and counts the others.
+const ALLOWANCES_NAMED_MAX: usize = 20;
 
 /// For each measure, what the doctor calls it and what to do about it.
 const FAILURES: [(Measure, &str, &str); 6] = [
@@ -43,7 +45,7 @@ const FAILURES: [(Measure, &str, &str); 6] = [
     ),
 ];
 
-/// The total of each measure, and the entity to which its time belongs.
+/// The total of each measure, and the entity to which its time belongs. Each used-up allowance has its own total.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Work {
     totals: Vec<(Measure, Tally, String)>,
@@ -66,6 +68,9 @@ impl Work {
     }
 
     fn add(&mut self, measure: Measure, tally: Tally, subject: &str) {
+        if measure == Measure::UsedAllowances && self.allowances().count() < ALLOWANCES_NAMED_MAX {
+            return self.totals.push((measure, tally, subject.into()));
+        }
         let Some((_, total, example)) = self.totals.iter_mut().find(|total| total.0 == measure) else {
             return self.totals.push((measure, tally, subject.into()));
         };
@@ -74,6 +79,10 @@ impl Work {
         if (tally.time < total.time) == wants_oldest {
             (total.time, *example) = (tally.time, subject.into());
         }
+    }
+
+    fn allowances(&self) -> impl Iterator<Item = &(Measure, Tally, String)> {
+        self.totals.iter().filter(|total| total.0 == Measure::UsedAllowances)
     }
 
     fn find(&self, measure: Measure) -> Option<&(Measure, Tally, String)> {
@@ -106,7 +115,13 @@ impl Work {
             let what = format!("events that wait for triggers: {}; {subject} is {minutes} minutes behind", total.count);
             (what, "its log shows whether it fails or is too slow; a trigger handles one event at a time")
         });
-        failures.chain(backlog).collect()
+        let allowances = self.allowances().map(|(_, total, subject)| {
+            let others = if total.count > 1 { format!(", and {} more", total.count - 1) } else { String::new() };
+            let remedy =
+                "calls are refused until its period ends; if the use is legitimate, raise it with commons config set";
+            (format!("an allowance was used up: {subject}{others}"), remedy)
+        });
+        failures.chain(backlog).chain(allowances).collect()
     }
 }
 

@@ -12,6 +12,10 @@ impl Channel for Email {
     const SERVICE: &'static str = "email";
     const KEPT: Duration = Duration::from_secs(30 * 86_400);
     type Message = SendRequest;
+
+    fn is_bulk(mail: &SendRequest) -> bool {
+        !mail.unsubscribe_url.is_empty()
+    }
 }
 
 /// Returns the addresses of a validated mail's recipients, without their names.

@@ -1,6 +1,8 @@
 //! The MIME form of a mail.
 
 use super::address::split;
+use super::senders::Sender;
+use super::unsubscribe::Headers;
 use crate::api::*;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
@@ -17,12 +19,13 @@ const PLAIN_WORD_MAX: usize = 76;
 /// Returns the headers and body of a mail that has been validated. `Bcc` is left out.
 pub fn format(
     node: &NodeContext,
-    from: &str,
+    sender: &Sender,
     message_id: &str,
-    unsubscribe: Option<String>,
+    headers: Headers,
     mail: &SendRequest,
 ) -> Result<Vec<u8>> {
-    let mut message = build(node, from, message_id, mail).ok_or_else(|| BAD_HEADER.refuse("the mail is malformed"))?;
+    let mut message =
+        build(node, &sender.address, message_id, mail).ok_or_else(|| BAD_HEADER.refuse("the mail is malformed"))?;
     let mut set = |name, value: String| {
         let name = HeaderName::new_from_ascii_str(name);
         message.headers_mut().insert_raw(HeaderValue::dangerous_new_pre_encoded(name, value.clone(), value));
@@ -31,7 +34,7 @@ pub fn format(
     if needs_encoding(&mail.subject) {
         set("Subject", encoded_words(&mail.subject));
     }
-    set("From", named((mail.from.trim(), from)));
+    set("From", named((sender.name.trim(), &sender.address)));
     set("To", named(split(&mail.to)));
     if !mail.reply_to.is_empty() {
         set("Reply-To", named(split(&mail.reply_to)));
@@ -39,8 +42,8 @@ pub fn format(
     if !mail.cc.is_empty() {
         set("Cc", mail.cc.iter().map(|mailbox| named(split(mailbox))).collect::<Vec<_>>().join(",\r\n "));
     }
-    if let Some(unsubscribe) = unsubscribe {
-        set("List-Unsubscribe", unsubscribe);
+    for (name, value) in headers {
+        set(name, value);
     }
     Ok(message.formatted())
 }

@@ -2,18 +2,24 @@
 
 mod address;
 mod channel;
+mod class;
 mod log;
 mod mime;
 pub mod provider;
 mod screening;
 mod send;
+mod senders;
 mod sendgrid;
 mod suppression;
+mod unsubscribe;
+mod visitors;
 
 pub use provider::{Fallback, Route, route};
+pub use visitors::count_visitor;
 
 use crate::api::*;
 use channel::Email;
+use class::Class;
 use sdk::Service;
 
 /// Returns the `email` service, which stores mail in its outbox until the settings name a provider.
@@ -36,14 +42,18 @@ pub(super) fn build(fallback: &'static Fallback) -> Service {
         .setting(&provider::PROVIDER)
         .setting(&provider::SMTP_URL)
         .setting(&provider::FROM)
-        .setting(&provider::UNSUBSCRIBE)
+        .setting(&senders::SENDERS)
+        .setting(&unsubscribe::SHARED_URL)
         .provider(&sendgrid::SENDGRID)
         .setting(&sendgrid::IP_POOL)
         .setting(&screening::SPAM_CHECK)
-        .allowance(&send::RECIPIENTS)
+        .allowance(Class::Transactional.allowance())
+        .allowance(Class::SignIn.allowance())
+        .allowance(Class::Subscribed.allowance())
         .provider_check(move |cx| provider::check(cx, fallback))
-        .table(&suppression::ADDRESSES);
-    let transmit = move |cx, id, mail| provider::transmit(cx, fallback, id, mail);
+        .table(&suppression::ADDRESSES)
+        .table(&visitors::SHARES);
+    let transmit = move |cx, id, mail, attempts| provider::transmit(cx, fallback, id, mail, attempts);
     let service = service_support_delivery::add::<Email, _, _>(service, transmit)
         .handler(move |cx, req: SendRequest| send::send(cx, fallback, req))
         .local(address::parse)
@@ -55,7 +65,17 @@ pub(super) fn build(fallback: &'static Fallback) -> Service {
         .handler(move |cx, req: SubmitRequest| send::submit(cx, fallback, req))
         .command(suppression::suppress)
         .query(suppression::screen)
-        .refuses::<SendRequest>(&[MISSING_FIELD, BAD_ADDRESS, BAD_HEADER, TOO_LARGE, SPAM, SUPPRESSED, NOT_SENT])
+        .command(visitors::count)
+        .refuses::<SendRequest>(&[
+            MISSING_FIELD,
+            BAD_ADDRESS,
+            BAD_HEADER,
+            TOO_LARGE,
+            SPAM,
+            SENDER_NOT_ALLOWED,
+            SUPPRESSED,
+            NOT_SENT,
+        ])
         .refuses::<ParseRequest>(&[MISSING_FIELD, BAD_ADDRESS])
         .refuses::<ValidateRequest>(&[MISSING_FIELD])
         .refuses::<StatusRequest>(&[MISSING_FIELD, NOT_FOUND]);

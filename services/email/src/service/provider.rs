@@ -1,13 +1,15 @@
 //! The choice of the provider, and the handover of a mail to it.
 
 use super::channel::{Email, recipients};
-use super::{address, mime, sendgrid};
+use super::class::Class;
+use super::senders::Senders;
+use super::{address, mime, sendgrid, unsubscribe};
 use crate::api::*;
 use sdk::fetch::{Host, OUTBOUND_OFF, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
 use service_support_common::hidden;
-use service_support_delivery::{Receipt, outbox};
+use service_support_delivery::{Attempts, Receipt, outbox};
 use service_support_smtp::{Envelope, Failure, Server, Smtp};
 
 pub static PROVIDER: Setting = Setting::choice(
@@ -27,15 +29,6 @@ pub static FROM: Setting = Setting::text(
      the host of the cluster's public URL.",
 )
 .validated(|from| address::sendable(from).map(drop).map_err(|why| format!("the address {why}")));
-pub static UNSUBSCRIBE: Setting = Setting::text(
-    "email.list_unsubscribe",
-    "An `https:` or `mailto:` URL for the `List-Unsubscribe` header of every mail.",
-)
-.validated(|url| {
-    let is_plain = url.len() <= 900 && url.bytes().all(|c| c.is_ascii_graphic() && !b"<>".contains(&c));
-    let is_url = is_plain && (url.starts_with("https://") || url.starts_with("mailto:"));
-    is_url.then_some(()).ok_or_else(|| "expected one https: or mailto: URL without angle brackets".into())
-});
 
 /// The provider that applies while the cluster's settings name none. It comes from the node's `--mail` flags.
 #[derive(Clone)]
@@ -62,9 +55,17 @@ pub enum Route {
 
 /// The selected provider, with all the settings that it needs.
 pub enum Chosen<'a> {
-    Outbox,
+    Outbox { from: String },
     Smtp { server: Server, from: String },
     SendGrid { account: sendgrid::Account<'a>, from: String },
+}
+
+impl Chosen<'_> {
+    /// Returns the sender address that all accounts share.
+    pub fn sender(&self) -> &str {
+        let (Chosen::Outbox { from } | Chosen::Smtp { from, .. } | Chosen::SendGrid { from, .. }) = self;
+        from
+    }
 }
 
 /// Returns where the cluster's settings send mail, or `None` if they name no provider. It fails if a setting that the
@@ -92,7 +93,7 @@ pub fn choose<'a>(cx: &Cx, fallback: &'a Fallback) -> Result<Chosen<'a>> {
     let settings = cx.settings();
     let from = settings.get(&FROM)?.and_then(|from| address::sendable(&from).ok());
     Ok(match (route(cx)?, fallback) {
-        (Some(Route::Outbox), _) | (None, Fallback::Outbox) => Chosen::Outbox,
+        (Some(Route::Outbox), _) | (None, Fallback::Outbox) => Chosen::Outbox { from: from.unwrap_or_default() },
         (Some(Route::Smtp), _) => {
             let server = Server::parse(&settings.require(&SMTP_URL)?).map_err(|_| SMTP_URL.missing())?;
             let from = from.unwrap_or_else(|| default_sender(cx, &server));
@@ -119,15 +120,25 @@ fn default_sender(cx: &Cx, server: &Server) -> String {
 }
 
 /// Hands a mail to the provider that is configured now, which may differ from the one at the time of `Send`.
-pub async fn transmit(cx: Cx, fallback: &Fallback, id: String, mail: SendRequest) -> Result<Receipt> {
-    let unsubscribe = cx.settings().get(&UNSUBSCRIBE)?.map(|url| format!("<{url}>"));
-    match choose(&cx, fallback)? {
-        Chosen::Outbox => outbox::keep::<Email>(&cx, &mail).await,
-        Chosen::SendGrid { account, from } => sendgrid::send(&cx, account, &from, unsubscribe, &mail).await,
-        Chosen::Smtp { server, from } => {
+pub async fn transmit(
+    cx: Cx,
+    fallback: &Fallback,
+    id: String,
+    mail: SendRequest,
+    attempts: Attempts,
+) -> Result<Receipt> {
+    let class = Class::of(&mail, attempts);
+    let headers = unsubscribe::headers(&cx, &mail, class)?;
+    let chosen = choose(&cx, fallback)?;
+    let sender = Senders::load(&cx, chosen.sender())?.choose(&mail.from, class);
+    match chosen {
+        Chosen::Outbox { .. } => outbox::keep::<Email>(&cx, &mail).await,
+        Chosen::SendGrid { account, .. } => sendgrid::send(&cx, account, &sender, headers, &mail).await,
+        Chosen::Smtp { server, .. } => {
             let message_id = format!("<{id}@{}>", server.client_name);
-            let message = mime::format(cx.node_context(), &from, &message_id, unsubscribe, &mail)?;
-            let envelope = Envelope { from, recipients: recipients(&mail).map(String::from).collect(), message };
+            let message = mime::format(cx.node_context(), &sender, &message_id, headers, &mail)?;
+            let envelope =
+                Envelope { from: sender.address, recipients: recipients(&mail).map(String::from).collect(), message };
             let Err(failure) = submit(&cx, server, Some(envelope)).await else { return Ok(Receipt::sent(&message_id)) };
             if let Some(address) = failure.unknown_recipient {
                 // Errors are ignored. The next mail to this address would bounce too, and the address would be
@@ -141,7 +152,7 @@ pub async fn transmit(cx: Cx, fallback: &Fallback, id: String, mail: SendRequest
 
 pub async fn check(cx: Cx, fallback: &Fallback) -> Result<String> {
     match choose(&cx, fallback)? {
-        Chosen::Outbox => Ok("mail is stored in the development outbox and is not sent".into()),
+        Chosen::Outbox { .. } => Ok("mail is stored in the development outbox and is not sent".into()),
         Chosen::SendGrid { account, .. } => sendgrid::check(&cx, account).await,
         Chosen::Smtp { server, from } => {
             let accepted = if server.login.is_some() { "login" } else { "connection" };

@@ -1,24 +1,19 @@
 //! The handlers that check a mail and enqueue it.
 
-use super::address;
 use super::channel::{Email, recipients};
+use super::class::Class;
 use super::provider::{self, Fallback};
 use super::screening::refuse_spam;
+use super::senders::Senders;
+use super::{address, unsubscribe};
 use crate::api::*;
 use lettre::message::header::ContentType;
 use sdk::prelude::*;
-use sdk::provider::Allowance;
-use sdk::settings::Setting;
 use service_support_common::inner;
 use service_support_delivery::{self as delivery, Attempts, Record, State};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::{Format, Outcome};
-
-static PER_HOUR: Setting =
-    Setting::number("email.per_hour", "The most recipients to which one account may send mail in an hour.")
-        .default("100");
-pub static RECIPIENTS: Allowance = Allowance::per(Duration::from_secs(3600), "email", &PER_HOUR);
 
 const SEND_WAIT: Duration = Duration::from_secs(5);
 /// How long `Submit` waits for the result. It is shorter than a call's default deadline, which leaves the calling
@@ -30,16 +25,24 @@ pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendR
         return Err(MISSING_FIELD.because("Missing from name"));
     }
     let mail = checked(req)?;
+    unsubscribe::check(&cx, &mail)?;
+    let sender =
+        provider::choose(&cx, fallback).and_then(|chosen| Senders::load(&cx, chosen.sender())?.check(&mail.from));
     let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
     let record = match earlier {
         Some(record) => record,
         None => {
-            provider::choose(&cx, fallback)?;
+            sender.clone()?;
             refuse_spam(&cx, &mail).await?;
             enqueue(&cx, &id, &mail, Attempts::Several).await?
         }
     };
-    let record = delivery::first_result::<Email>(&cx, &id, record, SEND_WAIT).await;
+    let mut record = delivery::first_result::<Email>(&cx, &id, record, SEND_WAIT).await;
+    if let Ok(Some(warning)) = sender
+        && record.detail.is_empty()
+    {
+        record.detail = warning;
+    }
     response(id, record)
 }
 
@@ -120,7 +123,7 @@ fn one_line(field: &str, text: &str) -> Result<()> {
 
 async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> Result<Record> {
     inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
-    RECIPIENTS.spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
+    Class::of(mail, attempts).allowance().spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
     let to = address::split(&mail.to).1.to_string();
     // A node of release 0.1.1 may deliver the mail, and it cannot parse addresses that include a name.
     let unnamed = (!cx.is_active(Format::V5)).then(|| without_names(mail.clone()));

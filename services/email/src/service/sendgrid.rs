@@ -1,6 +1,8 @@
 //! SendGrid's Mail Send API.
 
 use super::address::split;
+use super::senders::Sender;
+use super::unsubscribe::Headers;
 use crate::api::*;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use sdk::fetch::{Fetch, FetchOptions, Fetched, Redirects};
@@ -24,13 +26,13 @@ pub enum Account<'a> {
 pub async fn send(
     cx: &Cx,
     account: Account<'_>,
-    from: &str,
-    unsubscribe: Option<String>,
+    sender: &Sender,
+    headers: Headers,
     mail: &SendRequest,
 ) -> Result<Receipt> {
-    let mut body = body(from, mail);
-    if let Some(unsubscribe) = unsubscribe {
-        body["headers"] = json!({"List-Unsubscribe": unsubscribe});
+    let mut body = body(sender, mail);
+    for (name, value) in headers {
+        body["headers"][name] = value.into();
     }
     if let Some(pool) = cx.settings().get(&IP_POOL)? {
         body["ip_pool_name"] = pool.into();
@@ -65,7 +67,7 @@ fn receipt(response: &Fetched, now: Time) -> Result<Receipt> {
     }
 }
 
-fn body(from: &str, mail: &SendRequest) -> Value {
+fn body(sender: &Sender, mail: &SendRequest) -> Value {
     let mailbox = |mailbox: &str| match split(mailbox) {
         ("", address) => json!({"email": address}),
         // SendGrid does not allow commas or semicolons in a recipient's name.
@@ -81,8 +83,8 @@ fn body(from: &str, mail: &SendRequest) -> Value {
     let content = bodies.filter(|(_, body)| !body.is_empty()).map(|(kind, body)| json!({"type": kind, "value": body}));
     let mut body = json!({
         "personalizations": [recipients],
-        "from": {"email": from, "name": mail.from},
-        "reply_to": mailbox(if mail.reply_to.is_empty() { from } else { &mail.reply_to }),
+        "from": {"email": sender.address, "name": sender.name},
+        "reply_to": mailbox(if mail.reply_to.is_empty() { &sender.address } else { &mail.reply_to }),
         "subject": mail.subject,
         "content": content.collect::<Value>(),
         // Click tracking would send links and their tokens through the provider's servers.

@@ -1,3 +1,4 @@
+mod classes;
 mod delivery;
 mod messages;
 mod screening;

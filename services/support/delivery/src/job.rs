@@ -1,7 +1,7 @@
 //! The job that hands a message to its provider at most once.
 
 use crate::requests::{Deliver, Load, Of, Report};
-use crate::{Attempts, Channel, Receipt, State};
+use crate::{Attempts, Channel, Receipt, State, bulk};
 use sdk::fetch::{FORBIDDEN_ADDRESS, TLS_FAILED};
 use sdk::prelude::*;
 use sdk::provider::PROVIDER_UNAUTHORIZED;
@@ -33,7 +33,7 @@ pub fn retry(attempts: Attempts) -> Retry {
 pub async fn deliver<C, F, Fut>(job: Job, request: Of<C, Deliver>, transmit: F) -> Result<()>
 where
     C: Channel,
-    F: Fn(Cx, String, C::Message) -> Fut,
+    F: Fn(Cx, String, C::Message, Attempts) -> Fut,
     Fut: Future<Output = Result<Receipt>>,
 {
     let Deliver { id, attempts } = request.request;
@@ -41,10 +41,12 @@ where
     let cx = job.under(&format!(" deliver {id} {}", job.attempt()));
     let Some(content) = cx.call(Of::<C, _>::new(Load { id: id.clone() })).await? else { return Ok(()) };
     let message = decode(&content.0)?;
+    let _turn = if C::is_bulk(&message) { Some(bulk::take_turn(&job).await?) } else { None };
     let may_retry = (job.failures() as usize) < provider_waits(attempts).len();
     // A final result, even a failure, is returned as `Ok`, so that the job's journal keeps it if the `Report` call
     // below fails.
-    let step = async { transmit(cx.clone(), id.clone(), message).await.or_else(|error| conclude(error, may_retry)) };
+    let step =
+        async { transmit(cx.clone(), id.clone(), message, attempts).await.or_else(|error| conclude(error, may_retry)) };
     let (receipt, result) = match job.run_once("transmit", step).await {
         Ok(receipt) => (receipt, Ok(())),
         Err(error) if error.is(&JOB_UNKNOWN) => {

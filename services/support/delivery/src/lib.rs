@@ -5,6 +5,7 @@
 //! calls it, and records the result, which deletes the content. If the job is interrupted during that call, the message
 //! ends as [`State::Unknown`] and is never sent again.
 
+mod bulk;
 mod job;
 pub mod outbox;
 mod record;
@@ -36,6 +37,11 @@ pub trait Channel: Clone + Debug + Default + Send + Sync + 'static {
     const KEPT: Duration;
     /// What is sent. It is stored, so declare it with `api_types!`.
     type Message: Serialize + DeserializeOwned + Send + Sync;
+
+    /// Returns whether the message is one of many, and must leave room for more urgent ones.
+    fn is_bulk(_message: &Self::Message) -> bool {
+        false
+    }
 }
 
 /// What happens when the provider certainly did not accept a message, but may do so later.
@@ -50,12 +56,12 @@ pub enum Attempts {
 
 /// Adds the rows and internal endpoints to a service.
 ///
-/// `transmit` gets the message's id and the message, and hands it to the provider. Its error must have the outcome
+/// `transmit` gets what [`enqueue`] was given, and hands the message to the provider. Its error must have the outcome
 /// `not_run` only if the provider certainly did not accept the message, and must not quote the message.
 pub fn add<C, F, Fut>(service: Service, transmit: F) -> Service
 where
     C: Channel,
-    F: Fn(Cx, String, C::Message) -> Fut + Copy + Send + Sync + 'static,
+    F: Fn(Cx, String, C::Message, Attempts) -> Fut + Copy + Send + Sync + 'static,
     Fut: Future<Output = Result<Receipt>> + Send + 'static,
 {
     outbox::add::<C>(rows::add::<C>(service)).job(move |job, request| job::deliver::<C, F, Fut>(job, request, transmit))

@@ -1,7 +1,7 @@
 //! The endpoints that an end user may call for their own account. All other endpoints are closed to end users.
 
 use super::keys;
-use super::{access, accounts, email, guests, links, oidc, options, passwords, sessions};
+use super::{access, accounts, email, guests, links, oidc, options, passwords, sessions, visitor_mail};
 use crate::api::{internal::ProveRequest, internal::ShowRequest, internal_sign_in::DeleteSelfRequest, *};
 use sdk::Audience::{AnyToken, Anybody, SignedIn};
 use sdk::end_user::{CLOSED, NOT_ALLOWED, SIGN_IN_REQUIRED};
@@ -17,7 +17,7 @@ pub fn open(service: Service) -> Service {
         .user_handler(AnyToken, oidc::finish)
         .user_handler(Anybody, forward::<StartOidcRequest>)
         .user_handler(Anybody, list_oidc_providers)
-        .user_handler(Anybody, send_password_reset_email)
+        .user_handler(Anybody, visitor_mail::send_password_reset)
         // Anybody may make these calls, because each request contains a secret that proves which account it belongs to.
         .user_handler(Anybody, forward::<LogoutRequest>)
         .user_handler(Anybody, verify_email)
@@ -35,7 +35,7 @@ pub fn open(service: Service) -> Service {
         // Each of these needs one of the account's sign-in options.
         .user_handler(AnyToken, guests::sign_in)
         .user_handler(AnyToken, links::sign_in)
-        .user_handler(Anybody, forward::<SendSignInLinkRequest>)
+        .user_handler(Anybody, visitor_mail::send::<SendSignInLinkRequest>)
         .user_handler(Anybody, |cx, _, req: LinkProviderRequest| oidc::linking::link(cx, req))
         .user_handler(SignedIn, list_linked_providers)
         .user_handler(SignedIn, unlink_provider)
@@ -93,7 +93,8 @@ async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEma
     if !is_own_email(&user, &req.email) {
         return Err(not_own());
     }
-    inner::call(&cx, SendVerificationEmailV2Request::default().email(user.email)).await
+    let own = SendVerificationEmailV2Request::default().email(user.email.clone());
+    visitor_mail::send(cx, user, own).await
 }
 
 async fn verify_email(cx: Cx, user: EndUser, req: VerifyEmailRequest) -> Result<Done> {
@@ -103,21 +104,6 @@ async fn verify_email(cx: Cx, user: EndUser, req: VerifyEmailRequest) -> Result<
         inner::call(&cx, ProveRequest { token, session: user.session }).await?;
     }
     Ok(Done {})
-}
-
-/// Hides the errors that depend on whether the address has a user.
-async fn send_password_reset_email(cx: Cx, _: EndUser, req: SendPasswordResetEmailV2Request) -> Result<Done> {
-    match inner::call(&cx, SendPasswordResetEmailV2Request::default().email(req.email)).await {
-        Err(error) if error.is(&MAIL_NOT_SENT) => {
-            tracing::warn!(
-                error = error.detail,
-                "an end user's password reset mail failed, and the failure was not reported to them"
-            );
-            Ok(Done {})
-        }
-        Err(error) if error.is(&UNKNOWN_EMAIL) || error.is(&TOO_MANY_MAILS) => Ok(Done {}),
-        reply => reply,
-    }
 }
 
 async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) -> Result<ListOidcProvidersResponse> {

@@ -35,6 +35,7 @@ mod templates;
 mod tokens;
 mod unlinking;
 mod users;
+mod visitor_mail;
 
 pub use provider::MailProvider;
 

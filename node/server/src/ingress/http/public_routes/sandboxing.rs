@@ -3,13 +3,16 @@
 //!
 //! Content that is opened directly is sandboxed: it runs no script, submits no form and has an origin of its own. On
 //! the node's origin, nothing is served with a script type, which `script-src 'self'` would let into a page, and no
-//! document is displayed that could pass for one of the node's pages.
+//! document is displayed that could pass for one of the node's pages. Only a function's page may submit a form.
 
 use super::Origin;
 use axum::http::{HeaderMap, HeaderValue, header};
 
 const POLICY: &str =
     "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'self' 'unsafe-inline'";
+/// A form's request has no authority on the node: it carries no token, and its `Origin` is `null`.
+const POLICY_WITH_FORMS: &str = "sandbox allow-forms; default-src 'none'; img-src 'self' data:; media-src 'self'; \
+    style-src 'self' 'unsafe-inline'; form-action 'self'";
 const UNKNOWN: &str = "application/octet-stream";
 
 pub fn add_security_headers(headers: &mut HeaderMap) {
@@ -18,6 +21,14 @@ pub fn add_security_headers(headers: &mut HeaderMap) {
     // The URL may contain a signature or a token.
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+}
+
+/// Works like [`add_security_headers`], but lets an HTML page submit forms to the host that has served it.
+pub fn add_headers_of_function(headers: &mut HeaderMap) {
+    add_security_headers(headers);
+    if headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html;")) {
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY_WITH_FORMS));
+    }
 }
 
 /// Returns a safe `Content-Type` and `Content-Disposition` for the content type that a service declared.

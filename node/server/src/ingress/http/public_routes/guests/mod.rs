@@ -139,7 +139,10 @@ pub(super) async fn answer(ingress: Arc<IngressState>, target: Target, parts: Pa
         response
     });
     match target.origin {
-        Origin::Node => sandboxing::add_security_headers(response.headers_mut()),
+        Origin::Node if target.route.serve.endpoint.has(Property::ServesSites) => {
+            sandboxing::add_security_headers(response.headers_mut())
+        }
+        Origin::Node => sandboxing::add_headers_of_function(response.headers_mut()),
         Origin::Route => {
             response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
             // This keeps two apps from joining their origins through `document.domain`.
