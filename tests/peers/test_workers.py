@@ -2,6 +2,7 @@
 
 import collections
 import importlib
+import json
 import os
 import shutil
 import sys
@@ -52,7 +53,8 @@ class Workers(PeerTest):
     def test_no_call_fails_and_each_payment_happens_once_while_workers_and_a_node_die(self):
         first = self.start_node()
         nodes = [first, self.start_node(join=first), self.start_node(join=first)]
-        until(lambda: "tolerates the loss of 1" in first.cli("status"), "three replicas of each group", 300)
+        for node in nodes:
+            until(lambda it=node: json.loads(it.cli("status", "-o", "json"))["tolerates_failures"], "replicas", 300)
         shop = self.open_shop(nodes)
         payments, is_over = [], threading.Event()
 
