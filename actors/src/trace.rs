@@ -4,15 +4,15 @@
 //! *sampled* trace also has spans for the runtime's own steps, such as a commit. All its spans go to a ring that
 //! operators and the exporter read. They never hold a body, a log line or an error's detail.
 //!
-//! A span id is one byte of [`Flags`], four bytes that identify a record of the request log, and three that identify a
-//! step of the runtime below that record.
+//! A span id is one byte of [`Flags`], four bytes that identify a record of the request log, two that identify a step
+//! of the runtime below that record, and the [lineage](LINEAGE_AT).
 
 use crate::call::Call;
 use crate::clock::monotonic_now;
 use crate::requests::{BUDGET_BYTES, Field, Rank, Record, RequestLog};
 use crate::ring::Ring;
 use cluster::entry::ProposalId;
-use sdk::trace::{Ended, Flags, Kind};
+use sdk::trace::{Ended, Flags, Kind, LINEAGE_AT};
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -91,7 +91,7 @@ pub(crate) struct OpenSpan<'a> {
 /// Returns the id of the record above this one, passing over the runtime's steps between them.
 pub fn logged_parent(record: &Record) -> Option<[u8; 8]> {
     let mut parent = record.parent;
-    parent[STEP_AT..].fill(0);
+    parent[STEP_AT..LINEAGE_AT].fill(0);
     (!record.is_root && parent != [0; 8]).then_some(parent)
 }
 
@@ -161,6 +161,7 @@ impl Tracer {
         let mut span = self.random();
         span[0] = flags.byte();
         span[STEP_AT..].fill(0);
+        span[LINEAGE_AT] = parent.span[LINEAGE_AT];
         Trace { trace: if sdk::trace::is_on(&parent) { parent.trace } else { self.new_id() }, span }
     }
 
@@ -185,9 +186,11 @@ impl Tracer {
 
     /// Creates a span for a step of the runtime below `parent`, without recording it yet.
     pub fn span(&self, parent: Trace, account: Arc<str>, name: Cow<'static, str>, began: Instant) -> Span {
-        let mut span = self.random();
-        span[..STEP_AT].copy_from_slice(&parent.span[..STEP_AT]);
-        span[STEP_AT] |= 1;
+        // Steps are numbered in sequence, because two random bytes would often collide.
+        let step = self.next.fetch_add(1, Ordering::Relaxed).wrapping_add(self.seed.load(Ordering::Relaxed));
+        let step = (step % u64::from(u16::MAX)) as u16 + 1;
+        let mut span = parent.span;
+        span[STEP_AT..LINEAGE_AT].copy_from_slice(&step.to_be_bytes());
         Span {
             context: Trace { span, ..parent },
             parent: parent.span,

@@ -9,6 +9,7 @@ use node_push::document::Object;
 use node_push::model::file::File;
 use node_push::model::json_schema::strings;
 use node_push::model::package::Package;
+use node_push::model::trigger::Trigger;
 use node_server::described;
 use serde_json::{Value, json};
 use service_package::{Declaration, Grant};
@@ -31,6 +32,8 @@ pub struct EndpointTypes {
     own: Option<String>,
     /// What the project needs of its host, if it is a package.
     needs: Option<Vec<String>>,
+    /// The members of `Handlers` for the declared triggers.
+    triggers: String,
 }
 
 impl EndpointTypes {
@@ -65,6 +68,12 @@ impl EndpointTypes {
             all.needs = file.is_package().then(|| package.needs().to_vec());
         }
         Ok(all)
+    }
+
+    /// Adds a trigger whose table's records have the type `record`.
+    pub fn add_trigger(&mut self, name: &str, trigger: &Trigger, record: &str) {
+        let (about, ops) = (comment(&trigger.summary), type_of(&json!({ "enum": trigger.ops() })));
+        self.triggers += &format!("  {about}{name}: import(\"commons-client\").TriggerHandler<{record}, {ops}>;\n");
     }
 
     pub fn has_handlers(&self) -> bool {
@@ -125,6 +134,7 @@ impl EndpointTypes {
             }
         }
         if self.has_handlers() {
+            handlers += &self.triggers;
             out += &format!(
                 "\n/** The function that `main` exports for each endpoint. */\nexport interface Handlers {{\n{handlers}}}\n"
             );

@@ -109,6 +109,11 @@ impl Project {
         let taken =
             project.tables.iter().flat_map(|table| [table.type_name.clone(), format!("New{}", table.type_name)]);
         project.endpoints = EndpointTypes::of(file, taken.collect())?;
+        for (name, trigger) in &file.root.triggers() {
+            if let Some(table) = project.tables.iter().find(|table| normal(&table.name) == normal(&trigger.on.table)) {
+                project.endpoints.add_trigger(name, trigger, &table.type_name);
+            }
+        }
         Ok(project)
     }
 

@@ -33,7 +33,7 @@ pub fn reserve(api: &Writer, report: &Report, steps: &[&Step], discard: bool) ->
         match predecessor(steps, new).map(old_group) {
             Some(old) if old == new_group(new) => continue,
             Some(old) => request.replaces = Some(old),
-            None if discard => request.discard = true,
+            None if discard && !new.entry.spec.code().is_declared_trigger() => request.discard = true,
             None => request.resume = resumes(new),
         }
         if let Some(why) = try_reserve(api, topic, &new_group(new), request.clone())? {

@@ -3,6 +3,7 @@
 pub mod account;
 mod pull;
 mod pull_package;
+mod pull_triggers;
 pub mod push;
 pub mod rollback;
 pub mod simulated;

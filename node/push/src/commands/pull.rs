@@ -1,7 +1,7 @@
 //! `commons pull` writes a project from an account. It writes no secret, and no value that may be one.
 
 use super::account::Account;
-use super::pull_package;
+use super::{pull_package, pull_triggers};
 use crate::api::calls::Reader;
 use crate::api::endpoint::Nothing;
 use crate::api::{code, package};
@@ -53,7 +53,8 @@ impl Account {
             [] | [_] => {}
             _ => warnings.push("the file merges several projects, so push it only to another account".into()),
         }
-        let endpoints = pull_package::take_api(&mut entries, &mut warnings);
+        let triggers = pull_triggers::take(&mut entries, &mut files);
+        let endpoints = pull_package::take_api(&mut entries, &triggers, &mut warnings);
         files.insert(file::NAME.into(), (text + &edition + &endpoints + &sections(entries)).into());
         Ok((files, warnings))
     }
@@ -99,7 +100,9 @@ fn add_package(api: &Reader, entry: &mut Entry, notes: &[Note], empty: &Reader, 
         entry.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", dotted(path))));
     }
     let note = notes.iter().find(|note| note.is_about(entry.kind, &entry.name));
+    let triggers = pull_triggers::take(&mut inner, &mut own);
     let start = pull_package::split(entry, &note.cloned().unwrap_or_default().declared, &mut inner);
+    let start = start + &pull_package::trigger_sections("", &triggers);
     own.insert(file::NAME.into(), (edition + &start + &sections(inner)).trim_start().into());
     let folder = Path::new(file::SERVICES).join(&entry.name[0]);
     files.extend(own.into_iter().map(|(path, content)| (folder.join(path), content)));

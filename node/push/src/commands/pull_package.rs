@@ -1,6 +1,7 @@
 //! Turns what a pull has read inside an installation back into a package and its installer's entry, and a
 //! project's endpoints back into `[api]`.
 
+use super::pull_triggers::Pulled;
 use crate::document::{Document, Field, Map, to_value};
 use crate::model::file::ServiceOptions;
 use crate::model::kind::Kind;
@@ -8,6 +9,7 @@ use crate::model::notes::Declared;
 use crate::model::package::COPY_PREFIX;
 use crate::model::spec::{Installation, Interface, Spec};
 use crate::model::step::Entry;
+use crate::model::trigger::function_name;
 use crate::model::{diff, render};
 use service_package::{MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, project_of};
 use service_support_guest::settings::SECRET_PREFIX;
@@ -52,7 +54,7 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
 
 /// Takes the endpoints of projects and their functions out of `entries`. Returns the sections of those that were
 /// deployed last, because a file has only one `[api]`.
-pub(super) fn take_api(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> String {
+pub(super) fn take_api(entries: &mut Vec<Entry>, triggers: &Pulled, warnings: &mut Vec<String>) -> String {
     let interfaces = Vec::from_iter(entries.extract_if(.., |entry| entry.kind == Kind::Api));
     let is_main =
         |entry: &mut Entry| *entry.spec.code().entrypoint == MAIN_ENTRYPOINT && project_of(&entry.name[0]).is_some();
@@ -62,7 +64,9 @@ pub(super) fn take_api(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> 
     for function in functions.iter().rev() {
         let name = project_of(&function.name[0]).unwrap_or_default();
         match interfaces.iter().find(|entry| entry.name[0] == name) {
-            Some(entry) if text.is_empty() => text = api_sections(name, function, entry.old().api()),
+            Some(entry) if text.is_empty() => {
+                text = api_sections(name, function, entry.old().api()) + &trigger_sections(name, triggers)
+            }
             Some(_) => warnings.push(format!("api.{name} is left out, because a file has only one [api]")),
             None => warnings.push(format!("api.{name} is left out, because its endpoints cannot be read")),
         }
@@ -84,6 +88,15 @@ fn api_sections(name: &str, function: &Entry, interface: &Interface) -> String {
         ..ServiceOptions::default()
     };
     sections("api", &api, interface)
+}
+
+/// Returns the sections of the triggers that belong to `api`, which is empty in a package.
+pub(super) fn trigger_sections(api: &str, triggers: &Pulled) -> String {
+    let mut text = String::new();
+    for (_, (name, trigger)) in triggers.iter().filter(|(function, (name, _))| **function == function_name(api, name)) {
+        add_section(&mut text, &["endpoints".into(), name.clone()], trigger);
+    }
+    text
 }
 
 fn sections(table: &str, service: &ServiceOptions, interface: &Interface) -> String {

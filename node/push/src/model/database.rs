@@ -30,6 +30,8 @@ documents! {
         indexes: Vec<Index>,
         rules: Rules,
         topic: String,
+        /// What wakes each [declared trigger](super::trigger).
+        triggers: Object,
         /// Only a standalone table has these three limits.
         split_rows: i64,
         max_rows: i64,
@@ -87,6 +89,11 @@ impl Table {
     pub fn names<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
         let own = self.current(name);
         self.renamed.keys().map(String::as_str).filter(|old| self.current(old) == own).chain([own]).collect()
+    }
+
+    /// Returns the table's own topic, which may be empty, and that of its declared triggers.
+    pub(crate) fn topics(&self, database: &str, name: &str) -> [String; 2] {
+        [self.topic.cloned(), service_event::changes::topic_of(&normal(database), &normal(name))]
     }
 
     pub(crate) fn is_dropped(&self, name: &str) -> bool {

@@ -1,5 +1,6 @@
 //! Parses `commons.toml`, and remembers the line of every key so that a mistake can be located.
 
+use super::database::Database;
 use super::kind::Kind;
 use super::spec::{Code, Endpoint, Env, Installation};
 use crate::document::{Document, Map, Object, documents};
@@ -28,6 +29,7 @@ documents! {
         /// This table gives any other project endpoints of its own.
         api: ServiceOptions,
         endpoints: Map<Endpoint>,
+        databases: Map<Database>,
         services: Map<Installation>,
         functions: Map<Code>,
         actors: Map<Code>,

@@ -27,4 +27,5 @@ pub(crate) mod secrets;
 pub(crate) mod snapshot;
 pub mod spec;
 pub(crate) mod step;
+pub mod trigger;
 pub(crate) mod variables;

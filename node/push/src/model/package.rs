@@ -37,7 +37,7 @@ pub(crate) const PACKAGE_KEYS: [&str; 13] = [
 #[derive(Clone)]
 pub struct Package {
     pub file: File,
-    /// The endpoints by name, with complete schemas.
+    /// The endpoints by name, with complete schemas. Triggers are not among them.
     pub endpoints: Map<Endpoint>,
 }
 
@@ -107,6 +107,10 @@ impl Package {
     /// Returns the package as an ordinary project, in which `main` is a function.
     pub(crate) fn as_project(&self) -> File {
         let mut file = self.file.clone();
+        file.root.add_triggers_to_tables();
+        for (_, function, code) in self.file.root.trigger_functions(&self.main()) {
+            file.root.functions.edit().insert(function, code);
+        }
         file.root.service.unset();
         file.root.endpoints.unset();
         file.root.name.set(PROJECT.into());

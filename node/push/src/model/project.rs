@@ -45,7 +45,7 @@ pub struct Definition {
 impl Definition {
     /// Returns whether the entry is derived from `[api]`, and has no table of its own in the file.
     pub(crate) fn is_of_api(&self) -> bool {
-        self.kind == Kind::Api || self.path == ["api"]
+        matches!(self.path[0].as_str(), "api" | "endpoints")
     }
 }
 
@@ -126,7 +126,9 @@ impl Project {
                 .is_ok_and(|it| it.needs_format_7())
         };
         self.entries.iter().any(|entry| match &entry.content {
-            Ok(Content::Package(source)) => source.package.interface().is_ok_and(is_newer),
+            Ok(Content::Package(source)) => {
+                !source.package.file.root.triggers().is_empty() || source.package.interface().is_ok_and(is_newer)
+            }
             _ => entry.kind == Kind::Api,
         })
     }

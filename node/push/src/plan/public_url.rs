@@ -29,6 +29,10 @@ pub(super) fn decide(entry: &mut Entry, edition: Edition) -> Result<()> {
         );
     } else if had_default {
         entry.warnings.push("without the edition it gets a public URL. To prevent that, write `private = true`".into());
+    } else if new.has_trigger() {
+        let warning = "it has a topic or a schedule and also a public URL, at which anybody can run it with an invented \
+                       event. Write `private = true`, or `private = false` to keep the URL";
+        entry.warnings.push(warning.into());
     }
     Ok(())
 }

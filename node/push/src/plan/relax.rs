@@ -110,10 +110,18 @@ fn switch(old: &Database, new: &Database) -> Database {
     widen_all(&mut stage, old);
     keep_ids(&mut stage, new, old);
     hide_dropped_fields(&mut stage, old, new);
+    keep_triggers(&mut stage, old);
     if stage != *new && !*old.strict {
         stage.strict.unset();
     }
     stage
+}
+
+/// Keeps the old triggers as they were, because their code still runs, and stays if the release fails.
+fn keep_triggers(stage: &mut Database, old: &Database) {
+    for (name, table) in stage.tables_mut().filter(|(name, _)| !old.table(name).triggers.is_empty()) {
+        table.triggers.edit().extend(old.table(name).triggers.cloned());
+    }
 }
 
 /// Lets only those read a table whom both releases admit, while it has fields that the new one drops. The new rule was

@@ -54,8 +54,15 @@ pub fn successors_first(steps: &mut [Step]) {
     steps.sort_by_key(|step| lost(step).is_some_and(|topic| topics.contains(topic)));
 }
 
-/// Returns the code that loses the topic which `new` gets, unless other code takes over its group.
+/// Returns the code that `new` replaces. All declared triggers of a table have one topic, whatever work they do, so one
+/// replaces another only by taking its group.
 pub fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
+    former_reader(steps, new)
+        .filter(|old| !new.entry.spec.code().is_declared_trigger() || old_group(old) == new_group(new))
+}
+
+/// Returns the code that loses the topic which `new` gets, unless other code takes over its group.
+fn former_reader<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
     let topic = Some(gained(new)?);
     let losers = || steps.iter().copied().filter(|old| lost(old) == topic);
     let has_heir = |old: &Step| steps.iter().any(|it| gained(it) == topic && new_group(it) == old_group(old));
@@ -79,7 +86,7 @@ pub fn warnings(steps: &[Step]) -> Vec<String> {
     for new in &steps {
         let Some(topic) = gained(new) else { continue };
         let (path, group) = (dotted(&new.entry.path), new_group(new));
-        if let Some(old) = predecessor(&steps, new).filter(|old| old_group(old) != group) {
+        if let Some(old) = former_reader(&steps, new).filter(|old| old_group(old) != group) {
             let (kind, name, from) = (new.entry.kind.id(), &new.entry.name[0], old_group(old));
             let key = from.strip_prefix(&format!("{kind}:")).filter(|_| new.restored.is_none());
             let advice = key.map(|key| format!(". A rename with group = \"{key}\" avoids this")).unwrap_or_default();

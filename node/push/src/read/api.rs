@@ -1,4 +1,4 @@
-//! Turns a project's `[api]` and `[endpoints]` into two entries: a function, and the interface that it serves.
+//! Turns a project's `[api]` and `[endpoints]` into entries: a function, the interface that it serves, and triggers.
 
 use super::endpoints::{self, mistake};
 use crate::model::file::{File, Mistake};
@@ -47,13 +47,17 @@ pub fn definitions(file: &File) -> Result<Vec<Definition>, Vec<Mistake>> {
     let Some(api) = Package::of_project(file)? else { return Ok(vec![]) };
     let interface = api.interface().map_err(|why| vec![mistake(file, &["api"], why.detail())])?;
     let name = file.root.api.name.cloned();
-    Ok(vec![
-        definition(Kind::Function, main_function(&name), "api", api.main().into()),
-        definition(Kind::Api, name, "endpoints", interface.into()),
-    ])
+    let mut all = vec![];
+    for (trigger, function, code) in file.root.trigger_functions(&api.main()) {
+        all.push(definition(Kind::Function, function, &["endpoints", &trigger], code.into()));
+    }
+    all.push(definition(Kind::Function, main_function(&name), &["api"], api.main().into()));
+    all.push(definition(Kind::Api, name, &["endpoints"], interface.into()));
+    Ok(all)
 }
 
 /// `table` is where the entry's mistakes are reported.
-fn definition(kind: Kind, name: String, table: &str, spec: Spec) -> Definition {
-    Definition { kind, name: vec![name], path: vec![table.into()], spec, content: Ok(Content::None), unlisted: vec![] }
+fn definition(kind: Kind, name: String, table: &[&str], spec: Spec) -> Definition {
+    let path = table.iter().map(|key| key.to_string()).collect();
+    Definition { kind, name: vec![name], path, spec, content: Ok(Content::None), unlisted: vec![] }
 }

@@ -22,7 +22,9 @@ pub fn project(tools: &Tools, file: &File, options: &Options) -> Result<Project>
             Ok(Content::Script(main)) if main.runtime == "wasm" => {
                 entry.content = invalid("main: must be JavaScript or TypeScript");
             }
-            Ok(Content::Script(main)) => add_interface(main, api.spec.api()),
+            Ok(Content::Script(main)) if !entry.spec.code().is_declared_trigger() => {
+                add_interface(main, api.spec.api())
+            }
             _ => {}
         }
     }
@@ -56,8 +58,12 @@ fn code(tools: &Tools, project: &Project, entry: &Definition) -> Result<Content>
         return invalid("file: give the path of the code, relative to commons.toml");
     };
     let key = if entry.is_of_api() { "main" } else { "file" };
-    let script = script(tools, project, &project.file.folder.join(file))
+    let mut script = script(tools, project, &project.file.folder.join(file))
         .or_else(|why| invalid(format!("{key}: {}", why.detail())))?;
+    // The `main` of a pull has an interface, which is no part of a trigger.
+    if let Some(source) = script.source.as_mut().filter(|_| entry.spec.code().is_declared_trigger()) {
+        *source = lines_without_interface(source).join("\n") + "\n";
+    }
     match (entry.kind, &script.upload) {
         (Kind::Actor, Some(_)) => invalid("file: an actor must be a script of at most 2 MiB"),
         (Kind::Workflow, Some(_)) => invalid("file: a workflow must be a script of at most 2 MiB"),
@@ -121,6 +127,10 @@ fn add_interface(main: &mut Script, interface: &Interface) {
     }
 }
 
+fn lines_without_interface(script: &str) -> Vec<&str> {
+    script.trim_end().split('\n').filter(|line| !line.starts_with(MAIN_INTERFACE_COMMENT)).collect()
+}
+
 /// Ends a script with a comment that holds the interface. A pulled script already has one, which is replaced.
 fn with_interface(script: &str, interface: &Interface) -> String {
     let mut interface = to_value(interface);
@@ -128,8 +138,7 @@ fn with_interface(script: &str, interface: &Interface) -> String {
     // These two characters would end the comment.
     let json = interface.to_string().replace('\u{2028}', "\\u2028").replace('\u{2029}', "\\u2029");
     let comment = format!("{MAIN_INTERFACE_COMMENT}{json}");
-    let mut lines: Vec<&str> = script.trim_end().split('\n').collect();
-    lines.retain(|line| !line.starts_with(MAIN_INTERFACE_COMMENT));
+    let mut lines = lines_without_interface(script);
     // A source map must stay in the last line.
     let has_map = lines.last().is_some_and(|line| line.starts_with("//# sourceMappingURL="));
     lines.insert(lines.len() - usize::from(has_map), &comment);

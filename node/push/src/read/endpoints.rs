@@ -1,7 +1,7 @@
 //! Reads `[endpoints]`, and checks the keys of the `[service]` or `[api]` that goes with them.
 
 use super::keys::unknown;
-use super::schemas;
+use super::{schemas, triggers};
 use crate::document::{Map, to_value};
 use crate::error::Problem;
 use crate::model::file::{File, Mistake};
@@ -40,7 +40,20 @@ const ENDPOINT_KEYS: &[Key] = &[
         |all| all.as_object().is_some_and(|all| all.values().all(Value::is_u64)),
         "a table such as { taken = 409 }",
     ),
+    ON_KEY,
 ];
+
+/// The keys of an endpoint with `on`.
+const TRIGGER_KEYS: &[Key] = &[
+    ("summary", Value::is_string, "a text"),
+    ON_KEY,
+    ("group", Value::is_string, "the name of the trigger's earlier function"),
+    ("max_attempts", Value::is_u64, "a number"),
+    ("backoff_ms", Value::is_u64, "a number of milliseconds"),
+    ("max_backoff_ms", Value::is_u64, "a number of milliseconds"),
+];
+
+const ON_KEY: Key = ("on", Value::is_object, "a table such as { table = \"shop/orders\", ops = [\"create\"] }");
 
 fn is_texts(value: &Value) -> bool {
     value.as_array().is_some_and(|all| all.iter().all(Value::is_string))
@@ -58,6 +71,7 @@ pub fn mistake(file: &File, path: &[&str], why: impl Into<String>) -> Mistake {
 /// Returns the endpoints with complete schemas, and with each `limit` as a list.
 pub fn complete(file: &File) -> Result<Map<Endpoint>, Box<Mistake>> {
     let mut endpoints = file.root.endpoints.cloned();
+    endpoints.retain(|_, endpoint| !endpoint.is_trigger());
     for (name, endpoint) in &mut endpoints {
         for (key, schema) in [("request", &mut endpoint.request), ("response", &mut endpoint.response)] {
             let Some(schema) = schema.typed_mut() else { continue };
@@ -82,6 +96,15 @@ pub fn mistakes(file: &File, endpoints: &Map<Endpoint>) -> Vec<Mistake> {
             found.push(mistake(file, &["endpoints", name, "end_users"], why));
         }
     }
+    let all = file.root.triggers();
+    for (name, trigger) in &all {
+        let path = ["endpoints", name];
+        let mut own = check(file, &path, &to_value(trigger), TRIGGER_KEYS);
+        if own.is_empty() {
+            own.extend(triggers::check(file, name, &all).err().map(|why| mistake(file, &path, why)));
+        }
+        found.extend(own);
+    }
     found
 }
 
@@ -90,6 +113,9 @@ fn check(file: &File, path: &[&str], table: &Value, keys: &[Key]) -> Vec<Mistake
     let mut found = vec![];
     for (key, value) in table {
         let why = match keys.iter().find(|(known, ..)| *known == key.as_str()) {
+            None if table.contains_key("on") && ENDPOINT_KEYS.iter().any(|(known, ..)| known == key) => {
+                "an endpoint with `on` is a trigger, which nobody can call, so it cannot have this key".into()
+            }
             None => unknown(key, keys.iter().map(|(known, ..)| *known).collect()),
             Some((_, fits, _)) if fits(value) => continue,
             Some((_, _, expected)) => format!("must be {expected}"),

@@ -40,6 +40,9 @@ impl Project {
         if test.check_keys().is_err() || test.strict.mistyped().is_some() {
             project.refuse(&["test".into()], "its only key is strict, which is true or false");
         }
+        if api::definitions(file).is_ok() {
+            root.add_triggers_to_tables();
+        }
         // Reading a package or an API checks these.
         root.service.unset();
         root.api.unset();

@@ -12,3 +12,4 @@ mod package;
 mod project_file;
 mod schemas;
 pub mod tree;
+mod triggers;

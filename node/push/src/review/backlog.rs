@@ -72,6 +72,10 @@ pub fn find(api: &Reader, steps: &[Step], may_return: bool) -> Vec<Backlog> {
             found.extend(find(&api.inside(&step.entry.name[0]), &step.inner, may_return));
         }
         let Some(topic) = gained(step).filter(|_| predecessor(&all, step).is_none()) else { continue };
+        // It gets only the changes that it had left unfinished, which no other code has handled.
+        if step.entry.spec.code().is_declared_trigger() {
+            continue;
+        }
         let name = new_group(step);
         let group = work::unread_group(api, topic, &name);
         let events = match &group {
@@ -90,6 +94,10 @@ pub fn find(api: &Reader, steps: &[Step], may_return: bool) -> Vec<Backlog> {
 
 /// Warns if the events of a trigger that a rollback or a failed push removes are going to wait for it.
 pub fn warn_of_collection(api: &Reader, report: &Report, steps: &[&Step], old: &Step) {
+    // A table publishes nothing for a trigger that it no longer has.
+    if old.entry.old().code().is_declared_trigger() {
+        return;
+    }
     let Some(topic) = lost(old).filter(|_| !has_successor(steps, old)) else { return };
     let (path, advice) = (dotted(&old.entry.path), advice(api, topic, &old_group(old)));
     if Policy::of(old.entry.old().edition()).asks_about_waiting_events {

@@ -15,8 +15,8 @@ use crate::report::Report;
 
 /// How a release changes the records of one table.
 struct Change<'a> {
-    /// The topic to which the table has published so far.
-    topic: Option<&'a str>,
+    /// The topics to which the table may have published so far.
+    topics: [String; 2],
     /// The fields that earlier copies lack.
     added: Vec<&'a str>,
     /// Those of them that waiting events get on delivery.
@@ -34,10 +34,10 @@ pub fn readers(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migr
                 continue;
             };
             let table = database.table_name(name);
-            let topic = old.topic.nonzero().map(String::as_str);
+            let topics = old.topics(&database.name[0], name);
             let added = declared::added_names(old, new, live.database.retired.get(name));
             let in_events = if live.database.upgrades_events { added.clone() } else { vec![] };
-            let mut change = Change { topic, added, in_events, is_in_place: false };
+            let mut change = Change { topics, added, in_events, is_in_place: false };
             for converter in migrations.iter().filter(|it| it.converts(&table)).filter_map(Migration::converter) {
                 change.added.extend(converter.fills.iter().map(String::as_str));
                 change.in_events.retain(|field| converter.fills.iter().all(|filled| filled != field));
@@ -89,8 +89,10 @@ impl Change<'_> {
         let is_missing = |field: &&str| !self.in_events.contains(field) && may_use(code, field);
         // An event can still become a run before the release, and the run's input then stays as it is.
         let is_affected = self.is_in_place || code.kind == Kind::Workflow || self.added.iter().any(is_missing);
-        let topic =
-            self.topic.filter(|topic| is_affected && waiting::keeps_topic(code) && *code.spec.code().topic == *topic);
+        let topic = self
+            .topics
+            .iter()
+            .find(|topic| is_affected && waiting::keeps_topic(code) && *code.spec.code().topic == **topic);
         // An empty backlog proves nothing, because the table publishes until the release changes it.
         if let Some(topic) = topic.filter(|topic| work::is_empty(api, topic) != Some(true)) {
             return Some(format!("events that wait in the topic {topic} keep their old form"));

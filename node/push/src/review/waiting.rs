@@ -78,7 +78,8 @@ fn has_older_event(api: &Reader, code: &Entry, table: &str, since: Timestamp) ->
         return Ok(false);
     }
     let live = fetch::tables::database(api, database_of(table))?.unwrap_or_default();
-    Ok(live.spec.database().table(name_of(table)).topic == code.old().code().topic)
+    let topics = live.spec.database().table(name_of(table)).topics(database_of(table), name_of(table));
+    Ok(topics.contains(&code.old().code().topic))
 }
 
 fn has_older_dead_letter(api: &Reader, code: &Entry, since: Timestamp) -> bool {

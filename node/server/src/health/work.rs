@@ -11,7 +11,7 @@ const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 const ALLOWANCES_NAMED_MAX: usize = 20;
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 6] = [
+const FAILURES: [(Measure, &str, &str); 7] = [
     (
         Measure::FailedRuns,
         "failed runs of workflows",
@@ -32,6 +32,11 @@ const FAILURES: [(Measure, &str, &str); 6] = [
         Measure::GroupDeadLetters,
         "dead letters of consumer groups and triggers",
         "in that account, commons call event DeadLetters shows why; replay or delete them",
+    ),
+    (
+        Measure::LoopingTriggers,
+        "triggers that kept waking themselves in the last hour",
+        "make the trigger ignore its own writes and events; for a table, declare it with `on` and `changed`",
     ),
     (
         Measure::LostEvents,

@@ -177,7 +177,9 @@ impl Calls {
             let is_sampled = !is_propagated && !is_own(name) && self.sampled.take(began);
             (Trace { span: [0; 8], ..current }, Flags { is_sampled, is_propagated })
         };
-        let mut record = Record::new(kind, name.0, self.tracer.child(parent, flags), parent, began);
+        // The last byte of a client's span id is no lineage.
+        let inherited = if is_on(&asked) { Trace { span: [0; 8], ..parent } } else { parent };
+        let mut record = Record::new(kind, name.0, self.tracer.child(inherited, flags), parent, began);
         let (token, user) = caller.names();
         record.endpoint = name.1;
         record.runs_package = endpoint.has(Property::RunsPackage);

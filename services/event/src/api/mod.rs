@@ -2,6 +2,8 @@
 
 mod background;
 mod causes;
+#[doc(hidden)]
+pub mod changes;
 mod extensions;
 mod internal;
 mod protection;
@@ -23,6 +25,7 @@ pub use queue::*;
 pub use upgrades::UpgradeEventsRequest;
 pub use watch::{LagRequest, WORKFLOW_WATCHER, WatchRequest};
 
+use changes::PublishChangesRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trigger::{PeekRequest, PeekResponse, SettleRequest, SettleResponse, SubscribeRequest, UnsubscribeRequest};
@@ -103,6 +106,7 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
         internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
         internal Handler Protect(ProtectRequest) -> LeaveResponse;
         internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;
+        internal Command PublishChanges(PublishChangesRequest) -> LeaveResponse, key topic;
     }
 }
 

@@ -107,6 +107,8 @@ wire::api_types! {
         pub cause: String,
         /// The forms in which an earlier attempt may have got the message, newest first.
         pub earlier: Vec<EarlierForm>,
+        /// The lineage for the span of this attempt, by which the topic recognises the events that it causes.
+        pub lineage: u8,
     }
 
     /// The message of a change event before a field of its table was renamed or backfilled.
@@ -149,6 +151,8 @@ wire::api_types! {
     pub struct SettleResponse {
         /// Whether the event has become a dead letter.
         pub is_dead: bool,
+        /// Whether the consumer's log should say that it keeps waking itself.
+        pub is_looping: bool,
     }
 }
 
@@ -202,6 +206,12 @@ impl Delivery {
             lines.push(format!(
                 "the event {id} failed {attempt} times, and was moved to the topic {topic}.dead and to the dead \
                  letters of the group {group}"
+            ));
+        }
+        if settled.is_looping {
+            lines.push(format!(
+                "this trigger keeps waking itself: the event {id} of the topic {topic} ends a long chain of events \
+                 that it has caused. Make it ignore its own writes and events; for a table, use `on` with `changed`"
             ));
         }
         Ok(lines)

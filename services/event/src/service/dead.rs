@@ -54,7 +54,10 @@ impl GroupTx<'_, '_> {
 
     pub fn publish_as_dead(&mut self, event: Event) -> Result<()> {
         if let Some(topic) = dead_topic_of(&self.topic) {
-            let message = upgrades::current(self.tx, event.at, event.message)?;
+            let mut message = upgrades::current(self.tx, event.at, event.message)?;
+            if changes::is_topic(&self.topic) {
+                upgrades::truncate_if_large(&mut message);
+            }
             self.tx.send(PublishRequest { topic, message, key: event.key })?.or_parked();
         }
         Ok(())

@@ -27,6 +27,7 @@ mod upgrades;
 mod watch;
 pub mod webhook;
 
+use crate::api::changes::RESERVED_TOPIC;
 use crate::api::*;
 use groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use log::{EVENTS, TOPIC};
@@ -91,19 +92,27 @@ pub fn service() -> Service {
             .command(protection::begin)
             .job(protection::run)
             .command(protection::end)
+            .command(publish::publish_changes)
+            .surveyed(triggers::loops::LOOPS.name(), triggers::loops::survey)
             .surveyed(dead::DEAD.name(), survey::dead_letters)
             .surveyed(TOPIC.name(), survey::dead_events)
             .surveyed(unhandled::LOST.name(), survey::lost_events)
-            .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
-            .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
+            .refuses::<PublishRequest>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE])
+            .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])
             .refuses::<ConsumeRequest>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
             .refuses::<AckRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<NackRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<GroupsRequest>(&[TOPIC_BLANK])
             .refuses::<DeleteRequest>(&[TOPIC_BLANK])
-            .refuses::<PublishV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
-            .refuses::<PublishBatchV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<PublishV2Request>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<PublishBatchV2Request>(&[
+                TOPIC_BLANK,
+                RESERVED_TOPIC,
+                MESSAGE_TOO_LARGE,
+                BAD_DELAY,
+                TOO_MANY_DELAYED,
+            ])
             .refuses::<ConsumeV2Request>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
             .refuses::<NackV2Request>(&[TOPIC_BLANK, BAD_ID, NO_GROUP, BAD_DELAY])
             .refuses::<ExtendRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
@@ -130,6 +139,8 @@ pub fn without_endpoints() -> Service {
         .row(&TOPIC)
         .table(&EVENTS)
         .table(&upgrades::UPGRADES)
+        .table(&triggers::loops::LOOPS)
+        .table(&triggers::loops::REPEATS)
         .table(&GROUPS)
         .table(&FREE)
         .table(&AWAITED)

@@ -10,12 +10,30 @@ use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
 
 pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
+    check_open(&req.topic)?;
     let ids = append(tx, [(None, News { message: req.message, key: req.key })])?;
     Ok(PublishResponse { id: ids.concat() })
 }
 
 pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
+    check_open(&req.topic)?;
     Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
+}
+
+pub fn publish_changes(tx: &mut Tx, req: changes::PublishChangesRequest) -> Result<LeaveResponse> {
+    let news = req.changes.into_iter().map(|message| {
+        let key = message.0.get("id").and_then(|id| id.as_str()).unwrap_or_default().into();
+        (None, News { message, key })
+    });
+    append(tx, news).map(|_| LeaveResponse {})
+}
+
+/// Keeps callers from inventing the changes that wake declared triggers.
+pub fn check_open(topic: &str) -> Result<()> {
+    if changes::is_topic(topic) {
+        return Err(changes::RESERVED_TOPIC.because("topic: only the database publishes the changes of its table"));
+    }
+    Ok(())
 }
 
 /// Stores an [upgrade](upgrades) for the events so far, and passes it on to the copies in `TOPIC.dead`.

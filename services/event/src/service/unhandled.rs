@@ -5,6 +5,7 @@
 
 use super::groups::{FREE, GroupTx, HELD, Open};
 use super::log::{EVENT_BYTES, EVENTS, Event, KEPT_FOR, TRIMMED_EVERY, event_bytes};
+use super::names;
 use super::retry::{COPIES, DEAD_KEPT_FOR, LAST_ERRORS, read_event};
 use crate::api::*;
 use sdk::prelude::*;
@@ -148,9 +149,10 @@ impl GroupTx<'_, '_> {
             if budget.is_spent() {
                 return Ok(Stop::BudgetSpent);
             }
-            if let Some((open, event)) = self.read_next()?
-                && !self.save(open, &event, cause, bytes_max, budget)?
-            {
+            let Some((open, event)) = self.read_next()? else { continue };
+            if names::is_for_others(&self.topic, &self.group, &event.message) {
+                budget.spend(&event);
+            } else if !self.save(open, &event, cause, bytes_max, budget)? {
                 self.progress.next -= 1;
                 return Ok(Stop::Full);
             }

@@ -48,14 +48,14 @@ pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
 /// Returns the current form of a message that was published at the time `at`.
 pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonObject> {
     let upgrades = missed(rows, at, &message)?;
-    Ok(upgraded(message, at, &upgrades))
+    Ok(upgraded(rows.key(), message, at, &upgrades))
 }
 
 /// Returns the last forms that a message had before its current one, newest first.
 pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<EarlierForm>> {
     let upgrades = missed(rows, at, message)?;
     let form = |count: usize| EarlierForm {
-        message: upgraded(message.clone(), at, &upgrades[..count]),
+        message: upgraded(rows.key(), message.clone(), at, &upgrades[..count]),
         until: upgrades[count].received,
     };
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
@@ -85,23 +85,43 @@ fn missed(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<Upgrad
     Ok(stored.map(|(_, upgrade)| upgrade).filter(|upgrade| upgrade.until >= at).collect())
 }
 
-fn upgraded(mut message: JsonObject, at: Time, upgrades: &[Upgrade]) -> JsonObject {
-    if upgrades.is_empty() {
+fn upgraded(topic: &str, mut message: JsonObject, at: Time, upgrades: &[Upgrade]) -> JsonObject {
+    let is_change = changes::is_topic(topic);
+    let old_names = if is_change { unpack(&mut message) } else { None };
+    let alterations = Vec::from_iter(old_names.iter().chain(upgrades.iter().map(|upgrade| &upgrade.alteration)));
+    if alterations.is_empty() {
         return message;
     }
     for key in RECORDS {
         if let Some(Value::Object(record)) = message.0.get_mut(key) {
             let mut stored = record.clone();
             stored.shift_remove(DIGESTS);
-            upgrades.iter().for_each(|upgrade| alter(record, &mut stored, at, &upgrade.alteration));
+            alterations.iter().for_each(|alteration| alter(record, &mut stored, at, alteration));
         }
     }
-    // `db` publishes the event of a large record in this form too.
+    if !is_change {
+        truncate_if_large(&mut message);
+    }
+    message
+}
+
+/// Gives a [change](changes) the keys that its trigger gets. Returns what adds the old names to its records.
+fn unpack(change: &mut JsonObject) -> Option<Alteration> {
+    change.0.shift_remove(changes::TRIGGERS_KEY);
+    // A deleted record is stored once.
+    if let Some(deleted) = change.0.get("old").filter(|_| !change.0.contains_key("record")).cloned() {
+        change.0.insert("record".into(), deleted);
+    }
+    let renamed = serde_json::from_value(change.0.shift_remove(changes::RENAMED_KEY)?).ok()?;
+    Some(Alteration { changes: vec![], renamed, restored: None })
+}
+
+/// Removes the records if they do not fit into an ordinary event, as `db` does.
+pub fn truncate_if_large(message: &mut JsonObject) {
     if json!(message.0).to_string().len() > MESSAGE_BYTES_MAX {
         message.0.retain(|key, _| !RECORDS.contains(&key.as_str()));
         message.0.insert("truncated".into(), true.into());
     }
-    message
 }
 
 /// Changes `stored` as the table has changed its records, and adds the result to the record that is `shown`.

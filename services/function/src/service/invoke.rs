@@ -5,6 +5,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
+use service_event::changes;
 use service_support_common::inner;
 use service_support_guest::directory::normal;
 use service_support_guest::effects::Effects;
@@ -61,10 +62,11 @@ pub fn separate_user(context: &mut Context, user: &str) {
     }
 }
 
-/// Returns whether a function serves a project's endpoints. It trusts its request to name the user, so no caller may
-/// reach it directly, whatever its settings are.
+/// Returns whether a function serves a project's endpoints or a declared trigger. It trusts its request, so no caller
+/// may reach it directly, whatever its settings are.
 pub fn serves_project(loaded: &Loaded) -> bool {
-    loaded.function.name.starts_with(PROJECT_PREFIX) && loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT
+    let Func { name, topic, .. } = &loaded.function;
+    loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT && (name.starts_with(PROJECT_PREFIX) || changes::is_topic(topic))
 }
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
@@ -77,7 +79,10 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let attempt = |effects| async move {
         let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await?;
         if serves_project(&loaded) {
-            return Err(NOT_FOUND.because("this function serves a project's endpoints: call them by their name"));
+            return Err(NOT_FOUND.because(match changes::is_topic(&loaded.function.topic) {
+                true => "this function is a declared trigger: only a change of its table runs it",
+                false => "this function serves a project's endpoints: call them by their name",
+            }));
         }
         run(cx, &context, &loaded, post(cx, request), effects).await
     };

@@ -23,8 +23,9 @@ impl Func {
         (self.backoff_ms, self.max_backoff_ms) = (new.backoff_ms, new.max_backoff_ms);
     }
 
+    /// Declared triggers are newer than edition 2027, so they always do.
     pub(super) fn outlasts_outages(&self) -> bool {
-        Rules::of(self.edition).outlasts_outages
+        Rules::of(self.edition).outlasts_outages || service_event::changes::is_topic(&self.topic)
     }
 
     pub(super) fn is_in_group(&self) -> bool {

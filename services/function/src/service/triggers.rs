@@ -138,7 +138,8 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             break;
         }
         let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
-        let (cause, mut report) = (Some(delivery.cause.clone()), SettleRequest::default());
+        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage };
+        let mut report = SettleRequest::default();
         let error = match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, cause, &mut report).await {
             // The job waits for the account.
             Err(error) if is_account_blocked(&error) => {
@@ -167,7 +168,7 @@ async fn handle(
     origin: &str,
     event: &ConsumeResponse,
     earlier: &[EarlierForm],
-    cause: Option<String>,
+    cause: Cause,
     report: &mut SettleRequest,
 ) -> Result<()> {
     let post = |message: &JsonObject| {
@@ -209,7 +210,8 @@ async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, ..
         {
             break;
         }
-        match handle(&job, &loaded, &progress.name, &event, &[], causes.next(), &mut SettleRequest::default()).await {
+        let cause = Cause { context: causes.next().unwrap_or_default(), lineage: 0 };
+        match handle(&job, &loaded, &progress.name, &event, &[], cause, &mut SettleRequest::default()).await {
             Ok(()) => progress.to += 1,
             // The job waits for the account. If it has made progress, it stores that, and the next job waits.
             Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),
@@ -280,7 +282,7 @@ async fn trigger(
             _ => break result.inspect_err(|error| report.is_final = retries::is_final(error))?,
         }
     };
-    if loaded.settings.rules().outlasts_outages {
+    if loaded.function.outlasts_outages() {
         report.is_refusal = retries::is_refusal(response.status);
         report.is_final = response.headers.iter().any(|header| header.name == FINAL_HEADER);
     }

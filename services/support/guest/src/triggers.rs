@@ -82,15 +82,21 @@ pub async fn read_causes<R: sdk::Request<Response: Default>>(cx: &sdk::Cx, reque
     cx.under(" causes").call(request).await.unwrap_or_default()
 }
 
-/// Handles an event or a scheduled time in a span. Without a saved `cause`, that span begins a new trace.
+/// What an event's span continues. The default begins a new trace.
 #[doc(hidden)]
-pub async fn in_span(
-    cx: &sdk::Cx,
-    cause: Option<String>,
-    subject: Subject<'_>,
-    work: BoxFuture<'_, Result<()>>,
-) -> Result<()> {
-    let span = cx.span(trace::parse(&cause.unwrap_or_default()), Subject { kind: Kind::Event, ..subject });
+#[derive(Default)]
+pub struct Cause {
+    /// The saved trace context in which the event was published.
+    pub context: String,
+    /// The [lineage](trace::LINEAGE_AT) that the topic has chosen for the span.
+    pub lineage: u8,
+}
+
+/// Handles an event or a scheduled time in a span.
+#[doc(hidden)]
+pub async fn in_span(cx: &sdk::Cx, cause: Cause, subject: Subject<'_>, work: BoxFuture<'_, Result<()>>) -> Result<()> {
+    let mut span = cx.span(trace::parse(&cause.context), Subject { kind: Kind::Event, ..subject });
+    span.set_lineage(cause.lineage);
     let result = trace::within(span.context(), work).await;
     match &result {
         Err(error) if error.outcome == wire::Outcome::NotRun => span.discard(),

@@ -72,7 +72,7 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
 pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {
     let subject = Subject { service: "workflow", target: &name, name: "schedule", ..Subject::default() };
     let starting = Box::pin(start(&job, &name, format!("schedule-{time}"), Json(json!({ "time": time }))));
-    in_span(&job, None, subject, starting).await
+    in_span(&job, Cause::default(), subject, starting).await
 }
 
 pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
@@ -110,9 +110,10 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
     for _ in 0..BATCH_MAX {
         let Some(delivery) = peek(&cx, &topic, &subscription::consumer(&name)).await? else { break };
+        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage };
         let refusal = match has_earlier_run(&cx, &delivery).await? {
             true => None,
-            false => start_for(&job, &name, &delivery.event, Some(delivery.cause.clone())).await?,
+            false => start_for(&job, &name, &delivery.event, cause).await?,
         };
         if let Some(why) = &refusal {
             cx.call(log(&name, "error", format!("[{}] {why}", run_id(&delivery.event)))).await?;
@@ -138,7 +139,7 @@ async fn has_earlier_run(cx: &Cx, delivery: &Delivery) -> Result<bool> {
 }
 
 /// Starts the run of an event, or returns why the event can have none.
-async fn start_for(job: &Job, name: &str, event: &ConsumeResponse, cause: Option<String>) -> Result<Option<String>> {
+async fn start_for(job: &Job, name: &str, event: &ConsumeResponse, cause: Cause) -> Result<Option<String>> {
     let input = Json(event.message.0.clone().into());
     if wire::exact::print(input.0.to_string()).len() > VALUE_BYTES_MAX {
         return Ok(Some(format!("an input may have {VALUE_BYTES_MAX} bytes")));
@@ -163,7 +164,8 @@ async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, ..
     batch.events.truncate(BATCH_MAX);
     let mut causes = read_causes(&job, CausesRequest::of(&topic, &batch.events)).await.contexts.into_iter();
     for event in batch.events {
-        if let Some(why) = start_for(&job, &name, &event, causes.next()).await? {
+        let cause = Cause { context: causes.next().unwrap_or_default(), lineage: 0 };
+        if let Some(why) = start_for(&job, &name, &event, cause).await? {
             let id = run_id(&event);
             let (cx, topic) = (job.under(&format!(" dead {name} {id}")), format!("{topic}.dead"));
             let line = format!("[{id}] the event was moved to the topic {topic}: {why}");

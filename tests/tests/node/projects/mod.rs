@@ -4,6 +4,7 @@ mod apps;
 mod conversions;
 mod databases;
 mod declared;
+mod declared_triggers;
 mod editions;
 mod environments;
 mod migrations;
@@ -11,6 +12,7 @@ mod releases;
 mod rollbacks;
 mod round_trip;
 mod safety;
+mod trigger_loops;
 mod triggers;
 mod workflows;
 

@@ -130,7 +130,7 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     if !changes.is_empty() || declared.renamed.keys().any(|name| !before.renamed.contains_key(name)) {
         let restored = tx.get_or_default(&migrations::RESTORES)?.last().map(|restore| restore.time);
         let alteration = Alteration { changes: changes.clone(), renamed: declared.renamed.clone(), restored };
-        events::upgrade(tx, old.tables.get(&table.name), table, &alteration)?;
+        events::upgrade(tx, old, table, &alteration)?;
     }
     if changes.is_empty() {
         return Ok(false);

@@ -1,10 +1,15 @@
-//! Change events, which are sent to a table's topic in the commit that makes the change.
+//! Change events, which are sent to a table's topic and to its [declared triggers](super::triggers) in the commit that
+//! makes the change.
 
 use super::catalog;
-use super::schema::TableSchema;
+use super::schema::{Schema, Setter, TableSchema};
+use super::schema_syntax::bad;
+use crate::api::BAD_RECORD;
+use crate::service::query;
 use crate::service::record::stored::Record;
 use sdk::prelude::*;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
+use service_event::changes::{self, PublishChangesRequest};
 use service_event::fields::Alteration;
 use service_event::{News, PublishBatchRequest, UpgradeEventsRequest};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,11 +27,19 @@ pub struct Events {
     user: String,
     by_topic: BTreeMap<String, Vec<News>>,
     bytes: usize,
+    /// The changes for declared triggers, by topic.
+    changes: BTreeMap<String, Vec<Batch>>,
+}
+
+/// The changes of one message.
+struct Batch {
+    changes: Vec<JsonObject>,
+    bytes: usize,
 }
 
 impl Events {
     pub fn new(user: &str) -> Events {
-        Events { user: user.into(), by_topic: BTreeMap::new(), bytes: 0 }
+        Events { user: user.into(), by_topic: BTreeMap::new(), bytes: 0, changes: BTreeMap::new() }
     }
 
     pub fn add(
@@ -38,7 +51,8 @@ impl Events {
         old: Option<&Record>,
         new: Option<&Record>,
     ) -> Result<()> {
-        if table.topic.is_empty() {
+        let may_wake = table.has_trigger_for(op);
+        if table.topic.is_empty() && !may_wake {
             return Ok(());
         }
         let id = new.or(old).map_or("", |record| &record.id);
@@ -46,6 +60,12 @@ impl Events {
         let mut message: Map<String, Value> = texts.into_iter().map(|(key, text)| (key.into(), text.into())).collect();
         message.insert("version".into(), version.into());
         message.insert("user".into(), self.user.as_str().into());
+        if may_wake {
+            self.add_change(changes::topic_of(catalog::name(rows), &table.name), table, message.clone(), old, new)?;
+        }
+        if table.topic.is_empty() {
+            return Ok(());
+        }
         let size = |record: &Record| match table.declared.renamed.is_empty() {
             true => Ok(record.json.len()),
             false => record.document().map(|document| table.declared.shown(document, &[]).to_string().len()),
@@ -66,7 +86,55 @@ impl Events {
         Ok(())
     }
 
+    /// Completes the message with its records, if the change wakes a trigger.
+    fn add_change(
+        &mut self,
+        topic: String,
+        table: &TableSchema,
+        mut message: Map<String, Value>,
+        old: Option<&Record>,
+        new: Option<&Record>,
+    ) -> Result<()> {
+        let old = old.map(Record::document).transpose()?;
+        let new = new.map(Record::document).transpose()?;
+        let op = message["op"].as_str().unwrap_or_default();
+        let is_stamp = |field: &str| matches!(table.fields.get(field), Some(Setter::UpdatedAt));
+        let update = old.as_ref().zip(new.as_ref());
+        let woken = table.triggers.iter().filter(|(_, trigger)| {
+            trigger.has_op(op) && update.is_none_or(|(old, new)| trigger.sees_change(&old.data, &new.data, is_stamp))
+        });
+        let woken = Vec::from_iter(woken.map(|(name, _)| name.as_str()));
+        if woken.is_empty() {
+            return Ok(());
+        }
+        message.insert(changes::TRIGGERS_KEY.into(), woken.into());
+        if !table.declared.renamed.is_empty() {
+            message.insert(changes::RENAMED_KEY.into(), json!(table.declared.renamed));
+        }
+        message.extend(new.map(|document| ("record".into(), document.shown(&[]))));
+        message.extend(old.map(|document| ("old".into(), document.shown(&[]))));
+        let bytes = serde_json::to_vec(&message).map_or(usize::MAX, |json| json.len());
+        if bytes > changes::BYTES_MAX {
+            let detail = format!("record: its change would have over {} bytes for a trigger", changes::BYTES_MAX);
+            return Err(BAD_RECORD.because(detail));
+        }
+        let batches = self.changes.entry(topic).or_default();
+        match batches.last_mut() {
+            Some(batch) if batch.changes.len() < EVENTS_AT_ONCE && batch.bytes + bytes <= COMMIT_BYTES_MAX => {
+                batch.changes.push(JsonObject(message));
+                batch.bytes += bytes;
+            }
+            _ => batches.push(Batch { changes: vec![JsonObject(message)], bytes }),
+        }
+        Ok(())
+    }
+
     pub fn publish(self, tx: &mut Tx) -> Result<()> {
+        for (topic, batches) in self.changes {
+            for batch in batches {
+                tx.send(PublishChangesRequest::default().topic(topic.clone()).changes(batch.changes))?.or_parked();
+            }
+        }
         for (topic, events) in self.by_topic {
             for events in events.chunks(EVENTS_AT_ONCE) {
                 tx.send(PublishBatchRequest { topic: topic.clone(), events: events.to_vec() })?.or_parked();
@@ -74,6 +142,25 @@ impl Events {
         }
         Ok(())
     }
+}
+
+/// Checks the triggers and topics of a new schema, and records which of its tables have had triggers.
+pub fn admit_triggers(rows: &impl Read, old: Option<&Schema>, schema: &mut Schema) -> Result<()> {
+    let mut triggered = old.map(|old| old.source.triggered.clone()).unwrap_or_default();
+    for (name, table) in &schema.tables {
+        if changes::is_topic(&table.topic) {
+            return Err(bad(&format!("tables.{name}.topic"), "this topic is reserved for declared triggers"));
+        }
+        let is_first = schema.source.tables[name].get("triggers").is_some() && triggered.insert(name.clone());
+        // Gate: declared triggers.
+        if is_first && !rows.is_active(sdk::Format::V7) {
+            return Err(query::pending(&format!("tables.{name}: a declared trigger"), 7));
+        }
+    }
+    let names = schema.names();
+    triggered.retain(|name| names.contains(name.as_str()));
+    schema.source.triggered = triggered;
+    Ok(())
 }
 
 /// Returns whether topics can apply an alteration to their events.
@@ -84,15 +171,19 @@ pub fn can_upgrade(rows: &impl Read) -> bool {
 
 /// Has the table's topic apply an alteration to the events that it holds. `SetSchema` waits for these messages, so
 /// code that is deployed after it gets no event in the old form.
-pub fn upgrade(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, alteration: &Alteration) -> Result<()> {
+pub fn upgrade(tx: &mut Tx, old: &Schema, table: &TableSchema, alteration: &Alteration) -> Result<()> {
     if !can_upgrade(tx) {
         return Ok(());
     }
     let request = UpgradeEventsRequest::default().table(format!("{}{}", tx.key(), table.name));
     let request = request.alteration(serde_json::json!(alteration).to_string());
-    let topics: BTreeSet<_> = old.into_iter().chain([table]).map(|table| &table.topic).collect();
+    let definitions = old.tables.get(&table.name).into_iter().chain([table]);
+    let mut topics: BTreeSet<_> = definitions.map(|table| table.topic.clone()).collect();
+    if old.source.triggered.contains(&table.name) {
+        topics.insert(changes::topic_of(catalog::name(tx), &table.name));
+    }
     for topic in topics.into_iter().filter(|topic| !topic.is_empty()) {
-        tx.send(request.clone().topic(topic.clone()))?.or_parked();
+        tx.send(request.clone().topic(topic))?.or_parked();
     }
     Ok(())
 }

@@ -79,6 +79,7 @@ mod tombstones;
 pub mod transact;
 pub mod transaction;
 mod trial;
+mod triggers;
 mod typed_query;
 mod typed_request;
 mod typed_values;

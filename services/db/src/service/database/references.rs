@@ -202,11 +202,14 @@ impl Plan<'_> {
         self.deleted.len() + self.updated.len()
     }
 
-    /// Estimates the size of the index entries of the records that the plan changes.
+    /// Estimates the size of the index entries of the records that the plan changes, and of their copies for triggers.
     pub fn entries_bytes(&self, rows: &impl Read) -> Result<usize> {
         let (deleted, mut bytes) = (self.deleted.iter().map(|(table, record)| (table, record)), 0);
         for (table, record) in deleted.chain(self.updated.iter().map(|(table, record, _)| (table, record))) {
             bytes += index::entries_bytes(&Part::load(&rows.read_section(&table.name))?.indexes, record)?;
+            if !table.triggers.is_empty() {
+                bytes += 2 * record.json.len();
+            }
         }
         Ok(bytes)
     }

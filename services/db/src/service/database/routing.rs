@@ -60,6 +60,11 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     let schema = catalog::load(tx)?;
     let name = catalog::existing(tx, &schema, &req.table)?;
     schema.check_unused(&name)?;
+    if schema.tables.get(&name).is_some_and(|table| table.has_trigger_for("delete")) {
+        let detail =
+            format!("a trigger needs each record that is deleted from {name}: use DeleteWhere with exists(id)");
+        return Err(TABLE_IN_USE.because(detail));
+    }
     guard::check_write(tx, &name, false)?;
     let mut section = tx.section(&name);
     guard::forget_all(&mut section)?;

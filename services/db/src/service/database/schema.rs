@@ -3,6 +3,7 @@
 use super::declared::Declared;
 use super::policy::Policy;
 use super::schema_syntax::bad;
+use super::triggers::Triggers;
 use super::typed_values;
 use super::validator::{self, Defaults, Validator};
 use crate::api::{inner::*, *};
@@ -35,6 +36,9 @@ pub struct Source {
     /// Only format 7 has this.
     #[serde(default, skip_serializing_if = "is_default")]
     pub edition: Edition,
+    /// The tables that have or have had declared triggers, whose changes may still wait. Only format 7 has this.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub triggered: BTreeSet<String>,
 }
 
 fn is_default(edition: &Edition) -> bool {
@@ -73,6 +77,7 @@ pub struct TableSchema {
     /// The name of the search index, or empty.
     pub search: String,
     pub topic: String,
+    pub triggers: Triggers,
     pub declared: Declared,
 }
 
@@ -152,6 +157,11 @@ impl TableSchema {
     /// Returns the reference in the field that has this current or old name.
     pub fn reference(&self, name: &str) -> Option<&Reference> {
         self.references.get(self.declared.current(name))
+    }
+
+    /// Returns whether an operation such as `delete` can wake a declared trigger.
+    pub fn has_trigger_for(&self, op: &str) -> bool {
+        self.triggers.values().any(|trigger| trigger.has_op(op))
     }
 
     pub fn has_integer_ids(&self) -> bool {

@@ -6,6 +6,7 @@ use super::policy::Policy;
 use super::schema::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required};
 use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::shape::{self, Shape};
+use super::triggers::{self, Triggers};
 use super::validator::{Defaults, Measure};
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
@@ -37,6 +38,7 @@ struct Definition {
     references: BTreeMap<String, String>,
     search: Vec<String>,
     topic: String,
+    triggers: Triggers,
     ids: Option<String>,
     // [`Declared`] reads these.
     #[serde(rename = "renamed")]
@@ -161,7 +163,7 @@ impl Parser<'_> {
         if !written.is_object() {
             return Err(bad(&place, "must be an object"));
         }
-        let Definition { schema, rules, fields, indexes, references, search, topic, ids, .. } =
+        let Definition { schema, rules, fields, indexes, references, search, topic, triggers, ids, .. } =
             Definition::deserialize(written).map_err(|why| bad(&place, why))?;
         if topic.len() > NAME_BYTES_MAX {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
@@ -176,6 +178,7 @@ impl Parser<'_> {
         };
         self.measure(&format!("{place}.schema"), table.json_schema.as_ref())?;
         table.declared = self.declared[name].clone();
+        table.triggers = triggers::parse(&format!("{place}.triggers"), triggers, &table.declared)?;
         if table.ids_are_users && table.has_integer_ids() {
             return Err(bad(
                 &format!("{place}.ids"),

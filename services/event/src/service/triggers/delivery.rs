@@ -1,5 +1,6 @@
 //! Gives the consumer of a trigger its next event, and records the result.
 
+use super::loops::Round;
 use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING, Waiting};
@@ -51,11 +52,11 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
     }
     let (progress, log) = (view.get_at(&GROUPS, &group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
     let Some((open, event)) = head(view, &group, &progress, &log)? else { return Ok(PeekResponse::default()) };
+    let origin = origin_of(view, &group, open.seq)?;
     // The consumer's next `Subscribe` reads past this event.
-    if has_waiting && is_blocked(view, &group, &open)? {
+    if has_waiting && is_blocked(view, &group, &open)? || names::is_for_others(&req.topic, &origin, &event.message) {
         return Ok(PeekResponse::default());
     }
-    let origin = origin_of(view, &group, open.seq)?;
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
     let earlier = upgrades::earlier_forms(view, event.at, &event.message)?;
     let event = to_response(view, &req.topic, event, progress.gap)?;
@@ -66,6 +67,7 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
         origin: names::shown(&origin),
         predecessor: handover.filter(|it| it.seq == open.seq).map(|it| it.consumer).unwrap_or_default(),
         cause: causes::saved(view, &event.id)?,
+        lineage: Round::of(view, &group, &event.id, &event.key)?.next_lineage(view)?,
         event,
         earlier,
     };
@@ -87,6 +89,7 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
         return work.end().map(|_| SettleResponse::default());
     }
     work.progress.gap = false;
+    let is_looping = req.attempt == 1 && Round::of(work.tx, &group, &req.id, &event.key)?.record(work.tx)?;
     let unread = if req.seq == work.progress.next.max(work.log.first) { work.read_next()? } else { None };
     let letters = work.queue.dead;
     match &req.error {
@@ -98,13 +101,20 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
                     req.attempt >= TRIES_MAX && Trigger::read(work.tx, &group)?.has_long_default();
                 let is_last = req.is_final || req.is_refusal && has_had_short_retries;
                 let next = if is_last { NextAttempt::Never } else { NextAttempt::BackOff };
-                work.tx.put_at(&LAST_ERRORS, &(group, req.seq), detail)?;
+                work.tx.put_at(&LAST_ERRORS, &(group.clone(), req.seq), detail)?;
                 work.failed("", open, Failure { reason: FailureReason::Rejected, detail, next })?;
             }
         }
     }
     let is_dead = work.queue.dead > letters;
-    work.end().map(|_| SettleResponse { is_dead })
+    if changes::is_topic(&req.topic) {
+        // This spares the consumer a new job after each change that is for other triggers.
+        let trigger = Trigger::read(work.tx, &group)?;
+        if trigger.active().is_some_and(|consumer| trigger.delivers_to(consumer)) {
+            work.read_past_blocked()?;
+        }
+    }
+    work.end().map(|_| SettleResponse { is_dead, is_looping })
 }
 
 /// Counts the events that wait for a consumer, or returns `None` if it is in no group.
@@ -134,17 +144,23 @@ pub fn failing(view: &View, group: &String, trigger: &Trigger) -> Result<String>
 }
 
 impl GroupTx<'_, '_> {
-    /// Reads a batch of events into their lines, up to the first one that nothing blocks.
+    /// Reads a batch of events into their lines, up to the first one that nothing blocks. It skips the changes that are
+    /// for other triggers.
     pub fn read_past_blocked(&mut self) -> Result<()> {
         let mut budget = Budget::default();
-        while self.queue.waiting > 0
+        while (self.queue.waiting > 0 || changes::is_topic(&self.topic))
             && !budget.is_spent()
             && let Some((open, event)) = first_unread(self.tx, &self.progress, &self.log)?
-            && is_blocked(self.tx, &self.group, &open)?
         {
+            let is_own = !names::is_for_others(&self.topic, &self.group, &event.message);
+            if is_own && (self.queue.waiting == 0 || !is_blocked(self.tx, &self.group, &open)?) {
+                break;
+            }
             budget.spend(&event);
             self.read_next()?;
-            self.store_free(open)?;
+            if is_own {
+                self.store_free(open)?;
+            }
         }
         Ok(())
     }

@@ -6,6 +6,7 @@
 
 pub mod delivery;
 pub mod leftovers;
+pub mod loops;
 pub mod members;
 pub mod reservations;
 pub mod transfer;

@@ -1,0 +1,132 @@
+//! `[endpoints.NAME]` with `on`: its mistakes, and its way through pushes, rollbacks, pulls and packages.
+
+use super::*;
+use std::time::Duration;
+use tests::{applications, wait};
+
+const TABLE: &str = "[databases.shop.tables.orders]\nschema.properties = { amount = {}, note = {} }\n";
+const API: &str = "[api]\nname = 'shop-api'\nmain = 'api.js'\nscopes = ['wallet']\n";
+const ON: &str = "on = { table = 'shop/orders', ops = ['create', 'update'], changed = ['amount'] }\n";
+const CODE: &str = "export async function Pay({ record }) {
+  await commons.wallet.credit({ amount: record.FIELD, reference: 'order' });
+  if (process.env.DOWN) throw new Error('the server is down');
+}
+export const Charge = Pay;
+export function Other() {}";
+
+async fn project(node: &Node, name: &str) -> Result<Project> {
+    let mut project = Project::new(node, name).await?;
+    project.http = node.caller().new_token(name, &["*", "account", "package"]).await?;
+    project.write("api.js", CODE.replace("FIELD", "amount"))?;
+    Ok(project)
+}
+
+fn push(project: &Project, file: String) -> Result<String> {
+    project.write("commons.toml", file)?;
+    project.done("push --prune")
+}
+
+async fn write(project: &Project, endpoint: &str, record: Value) -> Result<Value> {
+    project.call(endpoint, json!({"table": "shop/orders", "record": record})).await
+}
+
+async fn reaches(project: &Project, endpoint: &str, balance: &str) -> Result<()> {
+    wait::until(&format!("the balance {balance}"), Duration::from_secs(60), || async {
+        Ok((project.call(endpoint, json!({})).await?["balance"] == balance).then_some(()))
+    })
+    .await
+}
+
+#[test]
+fn triggers_get_their_changes_in_commons_test() -> Result<()> {
+    let folder = applications::path("tests/tests/node/applications/declared_triggers");
+    let ran = applications::run(&folder, &["--seeds", "1"])?;
+    ensure!(ran.code == Some(0), "{}{}", ran.out, ran.err);
+    Ok(())
+}
+
+#[tokio::test]
+async fn waiting_changes_survive_a_removal_a_rollback_and_renames() -> Result<()> {
+    let node = node().await?;
+    let project = project(&node, "renames").await?;
+    let other = "[endpoints.Other]\non.table = 'shop/orders'\n";
+    push(&project, format!("{TABLE}{API}env.DOWN = 'yes'\n{other}[endpoints.Pay]\n{ON}"))?;
+    write(&project, "db.Create", json!({"id": "a", "amount": 1})).await?;
+    write(&project, "db.Update", json!({"id": "a", "note": "only for Other"})).await?;
+    write(&project, "db.Update", json!({"id": "a", "amount": 10})).await?;
+    write(&project, "db.Create", json!({"id": "b", "amount": 100})).await?;
+    reaches(&project, "wallet.Balance", "101").await?;
+
+    push(&project, format!("{TABLE}{API}env.DOWN = 'yes'\n{other}"))?;
+    wait::until("three dead letters", Duration::from_secs(60), || async {
+        let dead = project.call("event.DeadLetters", json!({"topic": "commons:changes/shop/orders"})).await?;
+        Ok((dead["dead_letters"].as_array().map(Vec::len) == Some(3)).then_some(()))
+    })
+    .await?;
+    project.done("rollback")?;
+
+    project.write("api.js", CODE.replace("FIELD", "total"))?;
+    let [table, on] = [TABLE, ON].map(|text| text.replace("amount", "total"));
+    push(&project, format!("{table}renamed.amount = 'total'\n{API}[endpoints.Charge]\n{on}group = 'shop-api-on-pay'"))?;
+    write(&project, "db.Update", json!({"id": "a", "amount": 1000})).await?;
+    reaches(&project, "wallet.Balance", "1111").await?;
+    assert_eq!(project.done("push --prune")?, "");
+
+    let pulled = project.with_folder("pulled");
+    pulled.done("pull")?;
+    let file = std::fs::read_to_string(pulled.folder.join("commons.toml"))?;
+    assert_has(&file, &["[endpoints.Charge]", "shop-api-on-pay", "changed = [\"total\"]"]);
+    assert_eq!(pulled.done("push --prune --dry-run")?, "", "{file}");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_package_has_triggers_on_its_own_tables() -> Result<()> {
+    let node = node().await?;
+    let project = project(&node, "host").await?;
+    project.write("services/a-shop/api.js", CODE.replace("FIELD", "amount"))?;
+    project
+        .write("services/a-shop/commons.toml", format!("{TABLE}[service]\nmain = 'api.js'\n[endpoints.Pay]\n{ON}"))?;
+    push(&project, format!("{TABLE}[services.a-shop]"))?;
+    write(&project, "db.Create", json!({"amount": 1})).await?;
+    write(&project, "a-shop.db.Create", json!({"amount": 10})).await?;
+    reaches(&project, "a-shop.wallet.Balance", "10").await?;
+
+    let pulled = project.with_folder("pulled");
+    pulled.done("pull")?;
+    assert_eq!(pulled.done("push --prune --dry-run")?, "");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_explains_mistakes_and_warns_of_public_triggers() -> Result<()> {
+    let node = node().await?;
+    let project = project(&node, "mistakes").await?;
+    for (keys, why) in [
+        ("on = 'shop/orders'", "must be a table such as"),
+        ("on.table = 'orders'", "must name a table of a database"),
+        ("on.table = 'shop/order'", "declares no table shop/order"),
+        ("on = { table = 'shop/orders', op = ['create'] }", "on.op: unknown key"),
+        ("on = { table = 'shop/orders', ops = ['insert'] }", "one or more of create, update, delete"),
+        ("on = { table = 'shop/orders', changed = 'note' }", "on.changed: must be a list"),
+        ("on = { table = 'shop/orders', changed = ['amuont'] }", "declares no field amuont"),
+        ("on = { table = 'shop/orders', changed = ['note.a'] }", "not a top-level field"),
+        ("on = { table = 'shop/orders', ops = ['delete'], changed = ['note'] }", "applies only to updates"),
+        ("on.table = 'shop/orders'\nvisitors = true", "nobody can call"),
+        (
+            "on.table = 'shop/orders'\n[endpoints.Other]\non.table = 'shop/orders'\ngroup = 'shop-api-on-pay'",
+            "same group",
+        ),
+        ("[endpoints.Missing]\non.table = 'shop/orders'", "lacks Missing"),
+    ] {
+        project.write("commons.toml", format!("{TABLE}{API}[endpoints.Pay]\n{keys}"))?;
+        assert_has(&project.refused("push")?, &[why]);
+    }
+    project.write("f.js", "export default () => ({})")?;
+    for (key, warns) in [("", true), ("private = true", false), ("private = false", false)] {
+        project.write("commons.toml", format!("[functions.pay]\nfile = 'f.js'\ntopic = 'orders'\n{key}"))?;
+        let pushed = project.run("push")?;
+        assert_eq!((pushed.code, pushed.err.contains("invented event")), (Some(0), warns), "{pushed:#?}");
+    }
+    node.check_no_panic()
+}
