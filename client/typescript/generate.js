@@ -129,6 +129,7 @@ function declarations(document) {
     'import type { WorkerHandlers } from "./serving.js";',
     'export { Refusal, type Invocation } from "./serving.js";',
     'import type { ServiceFactory } from "./installations.js";',
+    'export type { RecordChange, TriggerHandler } from "./installations.js";',
     'export type { Handler, HandlerContext } from "./installations.js";\n',
     comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
     "export interface Installations {}\n",

@@ -13,6 +13,22 @@ export interface HandlerContext {
 export type Handler<Request, Response> = (request: Request, context: HandlerContext) => Reply<Response> | Promise<Reply<Response>>;
 type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
 
+type ChangeOp = "create" | "update" | "delete";
+
+/** What a declared trigger gets. In a deletion, `record` and `old` are both the deleted record. */
+export type RecordChange<Row, Op extends ChangeOp = ChangeOp> = {
+  database: string;
+  table: string;
+  id: string;
+  version: number;
+  /** The id of the end user who made the change, or the empty string. */
+  user: string;
+  record: Row;
+} & (Op extends "create" ? { op: Op; old?: undefined } : { op: Op; old: Row });
+
+/** The function behind an endpoint with `on`. It has no user, so the calls of `asUser` fail. */
+export type TriggerHandler<Row, Op extends ChangeOp = ChangeOp> = (change: RecordChange<Row, Op>, context: HandlerContext) => unknown;
+
 type Call<Request, Options, Result> = Record<never, never> extends Request
   ? (request?: Request, options?: Options) => Result
   : (request: Request, options?: Options) => Result;

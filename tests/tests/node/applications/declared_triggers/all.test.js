@@ -21,8 +21,6 @@ function listen(t) {
 const create = (t, id, record) => t.owner.db.create({ table, id, record });
 /** @param {Test} t @param {string} id @param {object} record */
 const update = (t, id, record) => t.owner.db.update({ table, id, record });
-/** @param {Promise<unknown>} call */
-const reason = (call) => call.then(() => "none", (error) => error.reason);
 
 /** @param {Test} t */
 export async function onlyItsOperationsAndFieldsWakeATrigger(t) {
@@ -78,14 +76,14 @@ export async function theLargestRecordsArriveFromUpdatesAndCascades(t) {
 /** @param {Test} t */
 export async function nothingButItsTableRunsATrigger(t) {
   const message = { op: "create", id: "a", record: { id: "a" }, triggers: ["desk-api-on-audit"] };
-  t.equal(await reason(t.owner.service("desk-api").audit(message)), "no_such_endpoint");
-  t.equal(await reason(t.owner.function.call({ name: "desk-api-on-audit", request: message })), "not_found");
+  await t.rejects(t.owner.service("desk-api").audit(message), "no_such_endpoint");
+  await t.rejects(t.owner.function.call({ name: "desk-api-on-audit", request: message }), "not_found");
   t.equal((await t.owner.function.describe({ name: "desk-api-on-audit" })).function.url, "");
   for (const delay_ms of [0, 1000]) {
-    t.equal(await reason(t.owner.event.publish({ topic, message, delay_ms })), "reserved_topic");
-    t.equal(await reason(t.owner.event.publishBatch({ topic, events: [{ message }], delay_ms })), "reserved_topic");
+    await t.rejects(t.owner.event.publish({ topic, message, delay_ms }), "reserved_topic");
+    await t.rejects(t.owner.event.publishBatch({ topic, events: [{ message }], delay_ms }), "reserved_topic");
   }
-  t.equal(await reason(t.owner.db.truncate({ table })), "table_in_use");
+  await t.rejects(t.owner.db.truncate({ table }), "table_in_use");
 }
 
 /** @param {Test} t */
@@ -99,9 +97,9 @@ export async function aTriggerHasNoUser(t) {
 /** @param {Test} t */
 export async function aRefusalLeavesADeadLetterWithTheRecord(t) {
   listen(t);
+  t.expectFailure("no such title");
   await create(t, "a", { title: "refused", text: "x".repeat(200_000) });
   await t.settle();
   const { dead_letters } = await t.owner.event.deadLetters({ topic });
   t.equal(dead_letters.map((it) => [it.group, it.attempts, it.message.record.text.length]), [["function:desk-api-on-measure", 1, 200_000]]);
-  t.equal((await t.failures()).length, 1);
 }
