@@ -128,7 +128,7 @@ impl Client {
     }
 
     /// Returns a client whose calls, streams and workers use the services inside an installed package, such as
-    /// `NAME.db` and `NAME.actor`. Its token needs the scope `package`.
+    /// `NAME.db` and `NAME.actor`. Its token needs the scope `package` or `NAME:serve`.
     pub fn inside(&self, installation: &str) -> Client {
         Client { installation: Some(installation.into()), ..self.clone() }
     }
@@ -186,6 +186,11 @@ impl Client {
         let client = Client { request_id: None, stale_ok: false, ..self.clone() };
         decode_json(client.run(&client.by_name(service, endpoint, request), true).await?)
             .inspect(|reply| self.inner.warnings.log(service, endpoint, reply))
+    }
+
+    /// Returns a client without a request id, whose calls address the account's own services.
+    pub(crate) fn plain(&self) -> Client {
+        Client { request_id: None, installation: None, ..self.clone() }
     }
 
     /// Returns a client for attempt `n` of an operation. Its request id is derived from the caller's, if there is one.
@@ -248,6 +253,11 @@ impl Client {
     }
 
     async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
+        self.run_with_data(envelope, is_read).await.map_err(|error| error.detach_data().0)
+    }
+
+    /// Makes a call. Its error still has the data of a refusal attached.
+    pub(crate) async fn run_with_data(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
         let started = Instant::now();
         let time = self.time_for(envelope);
         let deadline = started + time;

@@ -43,6 +43,7 @@ mod error;
 mod link;
 mod pool;
 mod routing;
+pub mod service;
 mod session;
 mod stream;
 mod tls;
@@ -54,6 +55,8 @@ mod worker;
 pub mod workflow;
 
 pub use builder::Builder;
+#[doc(hidden)]
+pub use builder::TAKES_REFUSAL_DATA;
 pub use call::{Client, Reply};
 pub use error::Error;
 pub use stream::Items;

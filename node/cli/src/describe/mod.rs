@@ -9,11 +9,14 @@ use super::table::wrapped;
 use node_server::ingress::catalogue::did_you_mean;
 use sdk::describe::{Described, DescribedEndpoint, describe as described};
 use serde_json::{Value, json};
+use service_package::Interface;
+use std::collections::BTreeMap;
 
 mod labels;
 #[cfg(test)]
 mod pasted;
 pub mod text;
+mod workers;
 
 pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let all = catalogue(target).await?;
@@ -30,11 +33,19 @@ pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failur
 
 pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -> Result<(), Failure> {
     let mut all = if target.is_told() { of_node(target).await? } else { linked_for(&wanted.service) };
-    if is_installation(&wanted.service) {
-        all.extend(installations(target).await?);
-    }
+    let interfaces = if is_installation(&wanted.service) { interfaces(target).await? } else { BTreeMap::new() };
+    all.extend(as_services(&interfaces));
     let Some(name) = &wanted.endpoint else {
-        return output::show(format, service(&all, &wanted.service)?, text::service);
+        let service = service(&all, &wanted.service)?;
+        if let Some(interface) = interfaces.get(&service.name).filter(|interface| interface.workers)
+            && let Some(workers) = workers::fetch(target, &service.name).await?
+        {
+            let mut whole = json!(service);
+            whole["workers"] = json!(workers);
+            let text = format!("{}\n\n{}", text::service(service), workers::text(interface, &workers));
+            return output::show(format, &whole, |_| text);
+        }
+        return output::show(format, service, text::service);
     };
     let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
     output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
@@ -76,16 +87,24 @@ pub fn installation_in(scope: &str) -> Option<&str> {
 
 /// Fetches the installations, with the endpoints that the token may call.
 pub async fn installations(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
+    Ok(as_services(&interfaces(target).await?))
+}
+
+fn as_services(interfaces: &BTreeMap<String, Interface>) -> Vec<Described> {
+    interfaces.iter().map(|(name, interface)| node_server::described::installation(name, interface)).collect()
+}
+
+async fn interfaces(target: &ConnectArgs) -> Result<BTreeMap<String, Interface>, Failure> {
     let reply = match target.connect().await?.call_json("package", "Describe", &json!({})).await {
         // The cluster has no packages yet, or the token is an end user's.
         Err(client::Error::Answered(error)) if matches!(error.code, 403 | 404) || error.reason == "upgrade_pending" => {
-            return Ok(vec![]);
+            return Ok(BTreeMap::new());
         }
         reply => reply?,
     };
     let reply: service_package::DescribeResponse = serde_json::from_value(reply)
         .map_err(|why| Failure::Run(format!("the installations cannot be read: {why}")))?;
-    Ok(reply.interfaces.iter().map(|(name, interface)| node_server::described::installation(name, interface)).collect())
+    Ok(reply.interfaces)
 }
 
 /// Fetches the catalogue from the node.
@@ -96,7 +115,8 @@ pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
 }
 
-fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
+/// Finds a service by its name, ignoring case.
+pub fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
     let name = unqualified(name);
     actors::unbuilt::check(name).map_err(|error| Failure::Run(error.detail))?;
     all.iter().find(|service| service.name.eq_ignore_ascii_case(name)).ok_or_else(|| {

@@ -258,6 +258,8 @@ impl Caller {
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;
         let quotas = match self.0 {
+            // Calls that wait for a worker may have used up the quotas of tokens.
+            Proof::Token { .. } if self.2.code().is_some() => &tenant.guests,
             Proof::Token { .. } => &tenant.own,
             Proof::Guest { .. } => &tenant.guests,
             Proof::EndUser { .. } => &tenant.end_users,
@@ -299,7 +301,7 @@ impl Caller {
         if let Proof::EndUser { user, .. } = &self.0 { user.session.as_deref() } else { None }
     }
 
-    fn tenant(&self) -> Option<&Arc<Tenant>> {
+    pub(super) fn tenant(&self) -> Option<&Arc<Tenant>> {
         match &self.0 {
             Proof::Root { .. } => None,
             Proof::Token { tenant, .. }

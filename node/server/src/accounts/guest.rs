@@ -1,6 +1,6 @@
 //! Passes the caller's scopes, request id and deadline to the services that run users' code.
 
-use super::{Caller, secret};
+use super::{Caller, secret, workers};
 use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
@@ -17,6 +17,7 @@ pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
         && endpoint.has(Property::BuiltIn)
+        && !workers::is_about_workers(endpoint)
         && (endpoint.has(Property::HostsCode) || endpoint.has(Property::ManagesPackages))
 }
 

@@ -38,6 +38,7 @@ mod tests;
 mod trust;
 mod usage;
 mod window;
+pub(crate) mod workers;
 
 pub use access::Access;
 pub use caller::Caller;

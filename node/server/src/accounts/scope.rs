@@ -16,6 +16,8 @@ pub const METRICS: &str = "metrics";
 pub const PACKAGE: &str = service_package::PrepareRequest::SERVICE;
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
+/// The verb for the workers of an installation. The verb `*` does not include it.
+pub const SERVE: &str = "serve";
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
@@ -43,7 +45,20 @@ fn grants(held: &[String], service: &str, verb: &str) -> bool {
 /// Fails unless the `held` scopes allow everything that `wanted` allows.
 pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
     let (service, verb) = parts(wanted);
+    if verb == SERVE {
+        return need_to_serve(held, service);
+    }
     if grants(held, service, verb) { Ok(()) } else { Err(lacks(wanted)) }
+}
+
+/// Fails unless the `held` scopes include `NAME:serve`. With both `package` and `*`, a token can already install any
+/// code with any grant.
+pub fn need_to_serve(held: &[String], name: &str) -> Result<(), Error> {
+    if held.iter().any(|scope| parts(scope) == (name, SERVE)) || (grants(held, PACKAGE, ANY) && grants(held, ANY, ANY))
+    {
+        return Ok(());
+    }
+    Err(lacks(&format!("{name}:{SERVE}")))
 }
 
 /// Fails unless the `held` scopes allow the endpoint. [`super::interceptor`] makes the checks that depend on the
@@ -52,6 +67,11 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
     match (endpoint.service, endpoint.public_name()) {
         _ if endpoint.has(Property::NeedsAdmin) => need(held, ADMIN),
         _ if endpoint.has(Property::NeedsNoScope) => Ok(()),
+        // `super::workers` checks the scope once it has read the installation's name.
+        (PACKAGE, _) if endpoint.has(Property::ForWorkers) => {
+            let may_serve = held.iter().any(|scope| parts(scope).1 == SERVE) || grants(held, PACKAGE, ANY);
+            if may_serve { Ok(()) } else { Err(lacks("NAME:serve")) }
+        }
         (OPERATORS, "Outcome") => Ok(()),
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),

@@ -63,6 +63,7 @@ impl Declared {
         }
         let call = CallRequest::default().endpoint(self.name.clone()).json(text).user(self.user.as_deref().cloned());
         let call = call.declaration(self.installed.declarations[&self.name].clone());
+        let call = call.worker_seconds(self.installed.interface.worker_seconds());
         let call = if self.installed.is_project { call.project(self.installed.name.clone()) } else { call };
         match self.declaration().reads {
             true => encode(&CallReadOnlyRequest::default().call(call)).map(Bytes::from),

@@ -33,7 +33,7 @@ pub use scopes::check_for_code;
 
 use crate::accounts::end_users::streams::StreamUser;
 use crate::accounts::quota::{Share, charged_kind};
-use crate::accounts::{Access, Caller, end_users, installations, interceptor};
+use crate::accounts::{Access, Caller, end_users, installations, interceptor, workers};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
@@ -186,7 +186,7 @@ impl IngressState {
         active: Format,
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
         let counted = if charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
-        let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
+        let IngressRequest { mut caller, request_id, deadline, trace, body, stale_ok } = call;
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
             let key = self.check(&resolved.endpoint, &body, active)?;
             Ok((user_entry.cloned(), key, self.gate.enter(counted, body.len())?))
@@ -196,11 +196,14 @@ impl IngressState {
         let restore_steps = self.catalogue.restore_steps.clone();
         let shortcut = self.catalogue.shortcut(&endpoint, active);
         let screen = self.catalogue.screen(&endpoint, caller.sender()).map(|it| (it, self.catalogue.recent.clone()));
-        let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
+        let mut call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
             let at_endpoint = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(at_endpoint)?;
+            if workers::is_about_workers(&call.endpoint) {
+                caller = Box::pin(workers::enter(&*dispatcher, caller, &mut call)).await.map_err(at_endpoint)?;
+            }
             let query = shortcut.and_then(|shortcut| {
                 let user = user_entry.as_ref().map(|_| caller.end_user());
                 (shortcut.rewrite)(user.as_deref(), &call.body).map(|(key, body)| (shortcut, key, body))

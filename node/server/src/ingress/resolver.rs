@@ -5,6 +5,7 @@
 //! | `NAME` | the endpoints that the installation declares |
 //! | `NAME.SERVICE` | a built-in service, with the installation's rows |
 //! | `host.SERVICE`, `host.NAME` | the host's service or installation, for an installation's code |
+//! | `NAME.host.SERVICE`, `NAME.host.OTHER` | the same, for the workers of `NAME` |
 //!
 //! These names depend on the account, so they are resolved after authentication. The result is a built-in operation and
 //! a [`Route`], which has the rules. A name in the catalogue always means that service, and never gets here.
@@ -12,8 +13,8 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use super::declared::Declared;
 use super::{IngressState, Operation, ResolvedEndpoint};
-use crate::accounts::Caller;
 use crate::accounts::installations::{Installed, Route};
+use crate::accounts::{Caller, scope};
 use sdk::end_user::{CLOSED, EndUser, SIGN_IN_REQUIRED};
 use std::sync::Arc;
 use wire::error::reasons;
@@ -22,6 +23,8 @@ use wire::{Endpoint, Error, installation};
 /// A service name that involves an installation, and the name of an endpoint.
 #[derive(Clone, Copy)]
 pub(crate) struct Address<'a> {
+    /// The installation under whose grants a worker calls the host.
+    worker_of: Option<&'a str>,
     is_in_host: bool,
     installation: Option<&'a str>,
     /// The built-in service, or `None` for the installation's own endpoints.
@@ -40,6 +43,8 @@ impl Catalogue {
     /// Returns `None` unless `name` involves an installation.
     pub(crate) fn address<'a>(&self, name: &'a str, endpoint: &'a str) -> Option<Address<'a>> {
         let is_installation = |name: &str| installation::is_name(name) && !self.has_service(name);
+        let of_worker = name.split_once('.').filter(|(own, rest)| rest.starts_with("host.") && is_installation(own));
+        let (worker_of, name) = of_worker.map_or((None, name), |(own, rest)| (Some(own), rest));
         let in_host = name.strip_prefix("host.");
         let rest = in_host.unwrap_or(name);
         let (installation, service) = match rest.split_once('.') {
@@ -47,7 +52,7 @@ impl Catalogue {
             None if is_installation(rest) => (Some(rest), None),
             _ => (None, Some(in_host?)),
         };
-        Some(Address { is_in_host: in_host.is_some(), installation, service, endpoint })
+        Some(Address { worker_of, is_in_host: in_host.is_some(), installation, service, endpoint })
     }
 
     /// Finds the built-in endpoint that a call addresses, in whichever account.
@@ -86,6 +91,15 @@ impl Address<'_> {
         mut rights: Rights<'_>,
         known: &[Arc<Installed>],
     ) -> Result<(Route, Arc<Operation>), Error> {
+        if let Some(name) = self.worker_of {
+            if rights.user.is_some() {
+                return Err(CLOSED.refuse(format!("{name}.host is closed to end users")).at("v1.blocked"));
+            }
+            scope::need_to_serve(rights.scopes, name)?;
+            let found = known.iter().find(|installed| installed.name == name);
+            let installed = found.ok_or_else(|| rights.no_such_installation(name, known))?;
+            rights.route = rights.route.inside(installed.clone())?.for_worker(rights.scopes)?;
+        }
         if self.is_in_host {
             rights.route = rights.route.to_host()?;
         }
@@ -97,6 +111,9 @@ impl Address<'_> {
                 return rights.declared_endpoint(installed, self.endpoint);
             }
             rights.route = rights.route.inside(installed.clone())?;
+            if rights.is_worker_of(name) {
+                rights.route = rights.route.for_worker(rights.scopes)?;
+            }
         }
         let found = catalogue.find_any_version(self.service.unwrap_or_default(), self.endpoint)?;
         Ok((rights.route, catalogue.operation(found).clone()))
@@ -109,6 +126,13 @@ impl Address<'_> {
 }
 
 impl Rights<'_> {
+    /// Returns whether only `NAME:serve` opens the installation's services. The scope `package` allows more.
+    fn is_worker_of(&self, name: &str) -> bool {
+        self.user.is_none()
+            && scope::need(self.scopes, scope::PACKAGE).is_err()
+            && scope::need_to_serve(self.scopes, name).is_ok()
+    }
+
     fn declared_endpoint(self, installed: &Arc<Installed>, asked: &str) -> Result<(Route, Arc<Operation>), Error> {
         let Some(name) = installed.interface.endpoints.keys().find(|name| name.eq_ignore_ascii_case(asked)) else {
             let hint = did_you_mean(asked, self.callable(installed));
@@ -163,6 +187,9 @@ impl IngressState {
                 Some(installed) if serves(&installed) => known.push(installed),
                 _ => known.extend(self.access.installations(caller.host()).await?.iter().cloned()),
             }
+        }
+        if let Some(name) = address.worker_of {
+            known.extend(self.access.installation(caller.host(), name, |_| true).await?);
         }
         let (scopes, user) = (caller.scopes(), caller.is_end_user().then(|| caller.end_user()));
         let rights = Rights { route: caller.route().clone(), scopes: &scopes, user };

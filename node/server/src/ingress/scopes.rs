@@ -3,7 +3,7 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use crate::accounts::SERVICE;
 use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, allow, need, parts};
+use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, SERVE, allow, need, parts};
 use wire::{Endpoint, Error};
 
 /// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
@@ -18,6 +18,10 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
     // Only the catalogue knows whether `package` is the built-in service, or a user's own that had the name first.
     if endpoint.name == "CreatePublishableToken" && has_package() && catalogue.exact(PACKAGE, "Prepare").is_some() {
         return Err(BAD_SCOPE.refuse("scopes: a publishable token cannot have the scope package"));
+    }
+    let has_serve = || list("scopes").filter_map(|scope| scope.as_str()).any(|scope| parts(scope).1 == SERVE);
+    if endpoint.name == "CreatePublishableToken" && has_serve() {
+        return Err(BAD_SCOPE.refuse("scopes: a publishable token cannot have the scope NAME:serve"));
     }
     let mut services = list("quotas").filter_map(|quota| quota["service"].as_str()).filter(|name| !name.is_empty());
     services.try_for_each(|service| check_service("quotas", service, catalogue))
@@ -49,7 +53,7 @@ fn check_for_installation(name: &str, verb: &str) -> Result<(), Error> {
         let hint = if name.contains('.') { "; the scope package opens the services inside installations" } else { "" };
         return Err(BAD_SCOPE.refuse(format!("scopes: there is no service {name:?}{hint}")));
     }
-    check_verb(name, verb, is_endpoint)
+    check_verb(name, verb, is_endpoint || verb == SERVE)
 }
 
 fn check_verb(service: &str, verb: &str, is_endpoint: bool) -> Result<(), Error> {

@@ -4,10 +4,11 @@ use super::invoke::{self, Functions};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
+use service_support_guest::effects::Effects;
 use service_support_guest::endpoint::{Contract, PROJECT_PREFIX};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::replies::Retriable;
+use service_support_guest::replies::{Retriable, id_for_worker};
 use std::sync::Arc;
 
 /// One call of an endpoint.
@@ -33,17 +34,7 @@ impl EndpointCall<'_> {
         mut context: Context,
         body: Result<impl FnOnce(Arc<Loaded>) -> F>,
     ) -> Result<HttpResponse> {
-        if let Some(user) = self.user {
-            invoke::separate_user(&mut context, user);
-        }
-        // The label is part of the invocation's identity, and of the request id of each call that it makes.
-        let label = invoke::label(&format!("{}/{}", self.function, self.endpoint));
-        let invocation = Retriable::<Functions>::new(cx, &label, &context).for_endpoint(self.contract);
-        let mut invocation = invocation.with_request(&self.fingerprint)?;
-        // The code that makes this call may be serving a visitor.
-        if self.user.is_some() || context.depth > 0 && context.invoker().0 == Invoker::Caller {
-            invocation = invocation.for_end_user();
-        }
+        let (label, invocation) = self.identify(cx, &mut context)?;
         // A request that is not valid still gets its stored response, because an upgrade may have changed the schema.
         let is_announced = self.user.is_none() && body.is_ok();
         let name = self.function.to_string();
@@ -59,6 +50,37 @@ impl EndpointCall<'_> {
             invoke::run_as(cx, &context, label, &loaded, request, effects, None).await
         };
         if is_announced { invocation.announce_and_run(attempt).await } else { invocation.run(attempt).await }
+    }
+
+    /// Works like [`EndpointCall::run`], but leaves the attempt to a worker. `work` gets the id for that worker.
+    #[doc(hidden)]
+    pub async fn delegate<F: Future<Output = Result<HttpResponse>>>(
+        self,
+        cx: &Cx,
+        mut context: Context,
+        work: Result<impl FnOnce(String) -> F>,
+    ) -> Result<HttpResponse> {
+        let (label, invocation) = self.identify(cx, &mut context)?;
+        let is_announced = self.user.is_none() && work.is_ok() && !self.contract.only_reads();
+        let id = id_for_worker(cx, &label, &context);
+        let attempt = |effects: Arc<Effects>| async move { effects.delegate(work?(id)).await };
+        if is_announced { Box::pin(invocation.announce_and_run(attempt)).await } else { invocation.run(attempt).await }
+    }
+
+    /// Gives the context a request id for this user alone, and returns the invocation with its label.
+    fn identify<'c>(&self, cx: &'c Cx, context: &mut Context) -> Result<(String, Retriable<'c, Functions>)> {
+        if let Some(user) = self.user {
+            invoke::separate_user(context, user);
+        }
+        // The label is part of the invocation's identity, and of the request id of each call that it makes.
+        let label = invoke::label(&format!("{}/{}", self.function, self.endpoint));
+        let invocation = Retriable::<Functions>::new(cx, &label, context).for_endpoint(self.contract.clone());
+        let mut invocation = invocation.with_request(&self.fingerprint)?;
+        // The code that makes this call may be serving a visitor.
+        if self.user.is_some() || context.depth > 0 && context.invoker().0 == Invoker::Caller {
+            invocation = invocation.for_end_user();
+        }
+        Ok((label, invocation))
     }
 
     /// Reads the code of a version.

@@ -1,9 +1,10 @@
 //! The requests and responses of the internal endpoints.
 
-use super::{ActivateRequest, Declaration, Interface, PrepareRequest, ReadResponse, WORD};
+use super::{ActivateRequest, Declaration, Interface, PrepareRequest, ReadResponse, TIMEOUT, WORD, is_zero};
 use sdk::end_user::EndUser;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::BODY_BYTES_MAX;
+use service_support_guest::settings::USUAL_TIME;
 use wire::api_types;
 use wire::limits::Bound;
 
@@ -86,6 +87,10 @@ api_types! {
         #[serde(skip_serializing_if = "String::is_empty")]
         #[schemars(transform = WORD.on())]
         pub project: String,
+        /// The result of [`Interface::worker_seconds`].
+        #[serde(skip_serializing_if = "is_zero")]
+        #[schemars(transform = TIMEOUT.on())]
+        pub worker_seconds: u32,
     }
 
     /// Runs an endpoint that only reads.
@@ -102,6 +107,16 @@ api_types! {
 }
 
 impl Interface {
+    /// Returns how long a worker has for a call, or 0 if a script serves the endpoints.
+    #[doc(hidden)]
+    pub fn worker_seconds(&self) -> u32 {
+        match (self.workers, self.timeout) {
+            (false, _) => 0,
+            (true, 0) => USUAL_TIME.as_secs() as u32,
+            (true, seconds) => seconds,
+        }
+    }
+
     /// Returns whether a node of release 0.1.3 would misread this interface.
     #[doc(hidden)]
     pub fn needs_format_7(&self) -> bool {

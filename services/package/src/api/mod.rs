@@ -4,6 +4,7 @@ mod built_in;
 mod grantable;
 mod internal;
 mod names;
+mod workers;
 
 #[doc(hidden)]
 pub use built_in::IN_PACKAGES;
@@ -12,8 +13,11 @@ pub use internal::*;
 #[cfg(feature = "implementation")]
 pub(crate) use names::is_endpoint;
 pub use names::{Grant, check_name, main_function, project_of};
+pub use workers::*;
 
+use sdk::survey::Tally;
 use service_support_guest::gateway::Context;
+use service_support_guest::settings::TIME_MAX;
 use std::collections::BTreeMap;
 use std::ops::Not;
 use wire::limits::Bound;
@@ -30,6 +34,13 @@ endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("func
     frees Command Remove(RemoveRequest) -> RemoveResponse, key(|_: &RemoveRequest| entity(), "the account");
     [ChangesDefinitions]
     frees Command Erase(EraseRequest) -> EraseResponse, key(|_: &EraseRequest| entity(), "the account");
+    since(Format::V7) {
+        // These two store nothing, so a full account can still be served. The scope `read` does not include them.
+        [ForWorkers, LongPoll] reads Stream Serve(ServeRequest) -> ServeResponse;
+        [ForWorkers] reads body(2 << 20) Handler Reply(ReplyRequest) -> ReplyResponse;
+        reads Handler Workers(WorkersRequest) -> WorkersResponse;
+        internal reads Handler CountUnserved(CountUnservedRequest) -> Tally;
+    }
 
     internal Command Store(StoreRequest) -> PrepareResponse, key(|_: &StoreRequest| entity(), "the account");
     internal Command Switch(SwitchRequest) -> ActivateResponse, key(|_: &SwitchRequest| entity(), "the account");
@@ -92,8 +103,13 @@ const GRANTS: Bound = Bound::items(0, 64).each(&WORD);
 const LIMITS: Bound = Bound::items(0, 4).each(&WORD);
 const SCHEMA: Bound = Bound::bytes(0, 64 << 10);
 const STATUS: Bound = Bound::range(0, 999);
+const TIMEOUT: Bound = Bound::range(0, TIME_MAX.as_secs() as i64);
 const ERRORS: Bound = Bound::entries(0, 100).names(&KEY).each(&STATUS);
 const ENDPOINTS: Bound = Bound::entries(0, 100).names(&KEY);
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
+}
 
 api_types! {
     /// A package that is installed under a name.
@@ -124,6 +140,10 @@ api_types! {
         /// Whether workers serve the endpoints, through `Serve` and `Reply`.
         #[serde(skip_serializing_if = "Not::not")]
         pub workers: bool,
+        /// The seconds that a worker has for a call. The default is 30.
+        #[serde(skip_serializing_if = "is_zero")]
+        #[schemars(transform = TIMEOUT.on())]
+        pub timeout: u32,
     }
 
     /// One endpoint of a package.

@@ -1,52 +1,52 @@
 //! Runs an endpoint of an installation.
 
-use super::contract::{Compiled, Declared, result_of};
+use super::contract::{Compiled, Declared, compiled, result_of};
 use super::versions;
+use super::workers::{self, Work};
 use crate::api::*;
-use lru::LruCache;
 use sdk::end_user::EndUser;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_function::{EndpointCall, Loaded};
 use service_support_guest::http::user_header;
 use service_support_guest::run::hide_details;
-use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use wire::error::reasons::{BAD_BODY, BAD_FIELD, NOT_RUN};
 use wire::exact;
 
-const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
-
-/// A node's compiled declarations, by their text.
-struct Cache(Mutex<LruCache<String, Arc<Compiled>>>);
-
-impl Default for Cache {
-    fn default() -> Cache {
-        Cache(Mutex::new(LruCache::new(CACHED_MAX)))
-    }
-}
-
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
-    let CallRequest { endpoint, declaration, json, user, context, project } = req;
+    let CallRequest { endpoint, declaration, json, user, context, project, worker_seconds } = req;
     let (active, request) = (compiled(&cx, declaration)?, parse(&json)?);
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
     let caller = user.as_ref();
-    let user_json = user_json(caller);
     let user = caller.map(|user| user.id.as_str());
     let declared = Arc::new(Declared { active, of_code: OnceLock::new() });
     let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
     let admitted = declared.active.admit(request);
-    let body = admitted.map(|mut request| {
-        move |main: Arc<Loaded>| async move {
-            if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, caller).await? {
-                request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
-            }
-            Ok::<_, Error>(exact::print(format!("[\"{endpoint}\",{request},{user_json}]")))
-        }
-    });
     let function = &main_function(&project);
     let call = EndpointCall { function, endpoint, contract, user, fingerprint: &fingerprint };
-    match call.run(cx, context, body).await {
+    let response = if worker_seconds > 0 {
+        let attempt = admitted.map(|request| {
+            move |id: String| {
+                let work = Work::new(id, endpoint, request, caller, declared.active.clone());
+                workers::run(cx, work, Duration::from_secs(worker_seconds.into()))
+            }
+        });
+        call.delegate(cx, context, attempt).await
+    } else {
+        let body = admitted.map(|mut request| {
+            move |main: Arc<Loaded>| async move {
+                if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, caller).await? {
+                    request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
+                }
+                Ok::<_, Error>(exact::print(format!("[\"{endpoint}\",{request},{}]", user_json(caller))))
+            }
+        });
+        // This future is large, and the calls for workers should not pay for it.
+        Box::pin(call.run(cx, context, body)).await
+    };
+    match response {
         Err(error) if user.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),
     }
@@ -82,17 +82,6 @@ async fn other_declaration(
     let own = compiled(cx, text.clone())?;
     let is_admitted = caller.is_none_or(|user| own.visitors || (own.end_users && user.is_signed_in()));
     if own.reads == active.reads && is_admitted { Ok(Some(own)) } else { Err(changing()) }
-}
-
-fn compiled(cx: &Cx, declaration: String) -> Result<Arc<Compiled>> {
-    let cache = cx.node_context().resources().get_or_default::<Cache>();
-    let lock = || cache.0.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(compiled) = lock().get(&declaration) {
-        return Ok(compiled.clone());
-    }
-    let compiled = Arc::new(Compiled::new(&declaration)?);
-    lock().put(declaration, compiled.clone());
-    Ok(compiled)
 }
 
 fn parse(json: &str) -> Result<Map<String, Value>> {

@@ -2,6 +2,7 @@
 
 use super::nulls;
 use crate::api::*;
+use lru::LruCache;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_db::json_schema::{Defaults, Validator, fill_defaults};
@@ -9,10 +10,34 @@ use service_support_guest::endpoint::{Contract, REFUSED};
 use service_support_guest::http::HttpResponse;
 use service_support_guest::reasons::FAILED;
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::BAD_FIELD;
 use wire::failed_at::FailedAt;
+
+const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
+
+/// A node's compiled declarations, by their text.
+struct Cache(Mutex<LruCache<String, Arc<Compiled>>>);
+
+impl Default for Cache {
+    fn default() -> Cache {
+        Cache(Mutex::new(LruCache::new(CACHED_MAX)))
+    }
+}
+
+/// Compiles a declaration, unless the node has done so recently.
+pub fn compiled(cx: &Cx, declaration: String) -> Result<Arc<Compiled>> {
+    let cache = cx.node_context().resources().get_or_default::<Cache>();
+    let lock = || cache.0.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(compiled) = lock().get(&declaration) {
+        return Ok(compiled.clone());
+    }
+    let compiled = Arc::new(Compiled::new(&declaration)?);
+    lock().put(declaration, compiled.clone());
+    Ok(compiled)
+}
 
 /// Prints a declaration so that neither its summary nor the order of its keys matters.
 pub fn comparable(declared: &Declaration) -> String {
@@ -68,6 +93,25 @@ impl Compiled {
         Err(FailedAt::attach(BAD_FIELD.refuse(problem), true, |at| at.fields = self.request.bad_fields(request)))
     }
 
+    /// Fails unless a reply fits its schema.
+    pub fn check_reply(&self, reply: Value) -> Result<()> {
+        if !reply.is_object() {
+            return Err(misfit("it must be an object"));
+        }
+        self.response.problem(reply).map_or(Ok(()), |problem| Err(misfit(&problem)))
+    }
+
+    /// Turns a refusal into the response that is stored for it, and fails if it is not declared.
+    pub fn refused(&self, body: &[u8], has_acted: bool) -> Result<HttpResponse> {
+        let mut refusal = self.refusal(body)?;
+        if has_acted {
+            // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
+            let status = Some(refusal.code);
+            refusal = FailedAt::attach(refusal, true, |at| at.status = status);
+        }
+        Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)))
+    }
+
     fn refusal(&self, body: &[u8]) -> Result<Error> {
         let unreadable = |_| FAILED.because("the endpoint's refusal cannot be read");
         let (reason, detail, options): (String, String, Value) = serde_json::from_slice(body).map_err(unreadable)?;
@@ -78,6 +122,10 @@ impl Compiled {
         let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
         Ok(with_options(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &options))
     }
+}
+
+fn misfit(problem: &str) -> Error {
+    FAILED.because(format!("the endpoint's reply does not fit its schema: {problem}"))
 }
 
 /// Adds the options `retryAfterMs` and `data` of a script's `Refusal`, which the engine has checked.
@@ -106,23 +154,10 @@ impl Contract for Declared {
     fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
         let declared = self.of_code.get().unwrap_or(&self.active);
         if response.status != 200 {
-            let mut refusal = declared.refusal(&response.body.0)?;
-            if has_acted {
-                // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
-                let status = Some(refusal.code);
-                refusal = FailedAt::attach(refusal, true, |at| at.status = status);
-            }
-            return Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)));
+            return declared.refused(&response.body.0, has_acted);
         }
-        let problem = match serde_json::from_slice(&response.body.0) {
-            Ok(reply @ Value::Object(_)) => declared.response.problem(reply),
-            Ok(_) => Some("it must be an object".into()),
-            Err(why) => Some(why.to_string()),
-        };
-        match problem {
-            Some(problem) => Err(FAILED.because(format!("the endpoint's reply does not fit its schema: {problem}"))),
-            None => Ok(response.headers(vec![])),
-        }
+        declared.check_reply(serde_json::from_slice(&response.body.0).map_err(|why| misfit(&why.to_string()))?)?;
+        Ok(response.headers(vec![]))
     }
 }
 

@@ -16,6 +16,9 @@ pub fn check(interface: &Interface) -> Result<Vec<String>> {
     if wire::endpoint::encode(interface)?.len() > INTERFACE_BYTES_MAX {
         return Err(bad("interface", &format!("it may have at most {INTERFACE_BYTES_MAX} bytes")));
     }
+    if interface.timeout != 0 && !interface.workers {
+        return Err(bad("timeout", "it applies only to workers"));
+    }
     let (mut names, mut patterns, mut warnings) = (BTreeSet::new(), BTreeSet::new(), vec![]);
     for (name, endpoint) in &interface.endpoints {
         let place = format!("endpoints.{name}");
@@ -25,6 +28,9 @@ pub fn check(interface: &Interface) -> Result<Vec<String>> {
         }
         if !names.insert(name.to_ascii_lowercase()) {
             return Err(bad(&place, "another endpoint's name differs only in case"));
+        }
+        if endpoint.stream && interface.workers {
+            return Err(bad(&format!("{place}.stream"), "workers cannot serve a stream"));
         }
         for (reason, status) in &endpoint.errors {
             check_error(reason, *status).map_err(|why| bad(&format!("{place}.errors.{reason}"), why))?;

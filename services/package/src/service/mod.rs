@@ -10,6 +10,7 @@ mod nulls;
 mod queries;
 mod rows;
 mod versions;
+mod workers;
 
 use crate::api::*;
 use sdk::Service;
@@ -43,6 +44,14 @@ pub fn service() -> Service {
         .command(erase::forget)
         .handler(call::call)
         .handler(call::call_read_only)
+        .stream(workers::endpoints::serve)
+        .handler(workers::endpoints::reply)
+        .handler(workers::endpoints::list)
+        .handler(workers::survey::count_unserved)
+        .surveyed("installations", workers::survey::examine)
+        .refuses::<ServeRequest>(&[BAD_NAME, NOT_FOUND])
+        .refuses::<ReplyRequest>(&[BAD_TICKET, BAD_REPLY, NOT_FOUND, WORKER_LOST])
+        .refuses::<WorkersRequest>(&[BAD_NAME, NOT_FOUND])
         .refuses::<PrepareRequest>(&[BAD_NAME, BAD_GRANT, BAD_INTERFACE, TOO_MANY, NAME_TAKEN, BREAKING_CHANGE])
         .refuses::<ActivateRequest>(&[BAD_INTERFACE, NOT_FOUND, TOO_MANY, BREAKING_CHANGE])
         .refuses::<ReadRequest>(&[NOT_FOUND])
@@ -54,6 +63,7 @@ pub fn service() -> Service {
 fn examples(service: Service) -> Service {
     let (name, id) = (|| "meeting-rooms".to_string(), || "ce67cf652df565e7".to_string());
     let grants = || vec!["fetch:example.com".to_string()];
+    let ticket = || "meeting-rooms.1.0.0".to_string();
     let book = Declaration::default().end_users(true).errors([("taken".into(), 409)].into());
     let interface =
         || Interface::default().summary("Books rooms".into()).endpoints([("Book".into(), book.clone())].into());
@@ -81,6 +91,17 @@ fn examples(service: Service) -> Service {
             ReadResponse { installation: installation(ACTIVE), interface: interface() },
         )
         .example("List your installations", ListRequest {}, ListResponse { installations: vec![installation(ACTIVE)] })
+        .stream_example(
+            "Register a worker",
+            ServeRequest::default().name(name()).endpoints(vec!["Book".into()]).concurrency(8),
+            vec![ServeResponse::default().ticket(ticket())],
+        )
+        .example(
+            "Drain a worker whose stream has already ended",
+            ReplyRequest::default().ticket(ticket()).drain(true),
+            ReplyResponse { accepted: false },
+        )
+        .example("List the connected workers", WorkersRequest { name: name() }, WorkersResponse::default())
         .example("Stop one, and keep its data", RemoveRequest { name: name() }, RemoveResponse {})
         .example("Delete its data", EraseRequest { name: name() }, EraseResponse { id: id() })
 }

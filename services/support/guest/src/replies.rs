@@ -109,6 +109,19 @@ pub(crate) fn entity_of(label: &str, id: &str) -> String {
     format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())))
 }
 
+/// Returns the text from which a worker derives the request ids of its writes. It has the installation's id but not
+/// its host's name, so that a retry is recognised in a copy of the account.
+#[doc(hidden)]
+pub fn id_for_worker(cx: &Cx, label: &str, context: &Context) -> String {
+    let (invoker, id) = context.invoker();
+    if id.is_empty() {
+        return hex(&cx.node_context().random::<16>());
+    }
+    let account = cx.account();
+    let installation = wire::installation::split(&account).map_or("", |(_, id)| id);
+    format!("{}-{installation}", rows::worker_prefix(&entity_of(label, id), invoker))
+}
+
 impl<'a, S: GuestService> Retriable<'a, S> {
     /// Identifies the invocation of the guest `label` under the request id of `context`.
     pub fn new(cx: &'a Cx, label: &str, context: &Context) -> Retriable<'a, S> {

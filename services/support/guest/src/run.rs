@@ -10,7 +10,7 @@ use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
-use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP, UNSAFE_RETRY};
+use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TIME_LIMIT, TOO_DEEP, UNSAFE_RETRY};
 use crate::released_text;
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
@@ -250,11 +250,14 @@ impl<'code> Guest<'code> {
         // A job that learns of the migration calls again and again, and each call would send such a fetch once more.
         let would_resend = host.context.invoker().0 == Invoker::Trigger && effects.lock().pass.has_sent_unsafe_fetch();
         let held = host.counts().held.clone().filter(|_| !would_resend);
+        let is_writing = !host.counts().unfinished.is_empty() && !effects.only_reads();
         let result = result.map_err(|error| match held {
             // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
             Some(held) if effects.contract.is_some() => held.by_cluster().with_outcome(Outcome::Unknown),
             // They do not retry other code by themselves, because its request may have values of the old form.
             Some(_) if error.is(&FAILED) => MIGRATING.because(error.detail).with_outcome(error.outcome),
+            // The write may yet take effect.
+            _ if is_writing && error.is(&TIME_LIMIT) => error.with_outcome(Outcome::Unknown),
             _ => error,
         });
         let result = result.and_then(|response| effects.check(response));

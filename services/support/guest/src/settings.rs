@@ -18,7 +18,8 @@ use wire::limits::Bound;
 pub const SECRET_PREFIX: &str = "secret:";
 
 /// The default time limit, and the greatest one before format 6.
-pub(crate) const USUAL_TIME: Duration = Duration::from_secs(30);
+#[doc(hidden)]
+pub const USUAL_TIME: Duration = Duration::from_secs(30);
 /// The greatest time limit of a function, an app or a step.
 pub const TIME_MAX: Duration = Duration::from_secs(15 * 60);
 const CPU_MAX: Duration = Duration::from_secs(10);

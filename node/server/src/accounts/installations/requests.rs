@@ -3,7 +3,9 @@
 use super::installed::Installed;
 use crate::accounts::api::FORBIDDEN;
 use actors::call::Call;
+use actors::call_id::CallId;
 use serde_json::Value;
+use service_support_guest::gateway::Invoker;
 use std::cell::LazyCell;
 use wire::Error;
 use wire::endpoint::property::Property;
@@ -19,6 +21,30 @@ pub(super) fn check_own(call: &Call) -> Result<(), Error> {
     }
     check_fields(call)?;
     check_not_public(call)
+}
+
+/// The endpoint with which a worker registers a class of actors.
+pub(super) const DEPLOY_CLASS: (&str, &str) = ("actor", "Deploy"); // tidy: service because the server does not link it
+
+/// Checks and rewrites a worker's call to one of its installation's services.
+pub(super) fn of_worker(call: Call) -> Result<Call, Error> {
+    let is_deploy = (call.endpoint.service, call.endpoint.public_name()) == DEPLOY_CLASS;
+    if is_deploy && (call.endpoint.request_to_json)(&call.body)?["runtime"] != "worker" {
+        return Err(
+            FORBIDDEN.refuse("runtime: a worker's token deploys no script, only a class with the runtime worker")
+        );
+    }
+    check_own(&call).map(|()| kept_for_job(call))
+}
+
+/// Keeps a request id that a worker has derived from a job's call for as long as the job may retry.
+pub(super) fn kept_for_job(mut call: Call) -> Call {
+    if let RequestId::Caller(id) = &call.request_id
+        && Invoker::split(id).0 == Invoker::Trigger
+    {
+        call.request_id = CallId::parse(id).kept_for_job().into();
+    }
+    call
 }
 
 /// Refuses to make an object public, also for the owner, because its link would not be served.

@@ -1,7 +1,7 @@
 //! Decides which endpoints a call may reach when it comes from an installation or goes to one.
 
 use super::installed::Installed;
-use super::requests;
+use super::requests::{self, DEPLOY_CLASS};
 use crate::accounts::api::{FORBIDDEN, SUSPENDED};
 use crate::accounts::scope::{self, ANY, OPERATORS, PACKAGE};
 use actors::call::Call;
@@ -28,6 +28,8 @@ enum Target {
     Host,
     /// An installation's services, for its own code or for a visitor of its links.
     Own(Arc<Installed>),
+    /// An installation's services, for its workers. They can do what its code can, and also run its actors.
+    Served(Arc<Installed>),
     /// An installation's services, for its owner.
     Inside(Arc<Installed>),
     /// One of the endpoints that an installation declares.
@@ -43,6 +45,18 @@ impl Route {
     /// Like [`Route::of_code`], for a step that cannot be repeated and may therefore finish after a removal.
     pub(crate) fn of_finishing_code(installed: Arc<Installed>) -> Route {
         Route { code: Some(installed.clone()), target: Target::Own(installed) }
+    }
+
+    /// Returns the route from a worker to its installation's services. The worker counts as the installation's code.
+    pub(crate) fn of_worker(installed: Arc<Installed>) -> Route {
+        Route { code: Some(installed.clone()), target: Target::Served(installed) }
+    }
+
+    /// Turns the route for `NAME.SERVICE` into that of a worker, if the scopes include `NAME:serve`.
+    pub(crate) fn for_worker(&self, scopes: &[String]) -> Result<Route, Error> {
+        let installed = self.opened().ok_or_else(|| blocked("Only an installation has workers"))?;
+        scope::need_to_serve(scopes, &installed.name)?;
+        if installed.is_removed { Err(Route::removed()) } else { Ok(Route::of_worker(installed.clone())) }
     }
 
     pub(crate) fn of_visitor(installed: Arc<Installed>) -> Route {
@@ -71,7 +85,10 @@ impl Route {
     pub fn target(&self) -> Option<&Arc<Installed>> {
         match &self.target {
             Target::Host => None,
-            Target::Own(installed) | Target::Inside(installed) | Target::Endpoint(installed) => Some(installed),
+            Target::Own(installed)
+            | Target::Served(installed)
+            | Target::Inside(installed)
+            | Target::Endpoint(installed) => Some(installed),
         }
     }
 
@@ -149,10 +166,12 @@ impl Route {
             (None, _) if (service, name) == (OPERATORS, "Outcome") => Ok(()),
             (_, Target::Endpoint(_)) => Err(not_its_own(service)),
             _ if !IN_PACKAGES.contains(&service) => Err(not_its_own(service)),
+            (_, Target::Served(_)) if endpoint.has(Property::ForWorkers) || (service, name) == DEPLOY_CLASS => Ok(()),
             (Some(_), _) if deploys(service, name) => Err(blocked("A package cannot deploy or remove code")),
             (Some(_), _) if endpoint.shared => Err(blocked("A package cannot read what all accounts share")),
             (Some(_), _) if !endpoint.reads && scopes == [READ_ONLY] => Err(may_only_read(service, name)),
             (_, Target::Own(_)) => scope::allow(scopes, endpoint),
+            (_, Target::Served(_)) => scope::allow(&[ANY.into()], endpoint),
             (_, Target::Inside(installed)) => {
                 scope::need(scopes, PACKAGE)?;
                 // The turns that workers take are background work too.
@@ -169,7 +188,7 @@ impl Route {
     pub fn scopes(&self, held: Vec<String>) -> Vec<String> {
         match (&self.code, &self.target) {
             (Some(code), Target::Host) => code.grants.clone(),
-            (_, Target::Inside(_)) => vec![ANY.into()],
+            (_, Target::Inside(_) | Target::Served(_)) => vec![ANY.into()],
             _ => held,
         }
     }
@@ -180,7 +199,8 @@ impl Route {
             (None, Target::Inside(_)) => requests::check_not_public(&call).map(|()| call),
             (None, _) => Ok(call),
             (Some(_), Target::Own(_)) => requests::check_own(&call).map(|()| call),
-            (Some(code), _) => requests::for_host(code, call),
+            (Some(_), Target::Served(_)) => requests::of_worker(call),
+            (Some(code), _) => requests::for_host(code, requests::kept_for_job(call)),
         }
     }
 }

@@ -20,6 +20,7 @@ use tokio::io::AsyncReadExt;
 use tokio::time::sleep_until;
 use wire::codec;
 use wire::error::reasons;
+use wire::failed_at::FailedAt;
 use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind, Trace};
 use wire::rpc::{Body, Call, Credit, Reply};
 use wire::{Error, Outcome};
@@ -34,6 +35,7 @@ pub struct Connection {
     ingress: Arc<IngressState>,
     caller: Caller,
     is_tunnel: bool,
+    takes_refusal_data: bool,
     limits: Limits,
     table: Table,
     steps: FuturesUnordered<Step>,
@@ -70,7 +72,7 @@ impl Connection {
             () = stop.wait() => return Ok(()),
             admitted = hello::receive(&mut stream, &mut input, origin, &ingress, deadline) => admitted?,
         };
-        let Some(caller) = admitted else { return Ok(()) };
+        let Some((caller, agent)) = admitted else { return Ok(()) };
         if stop.is_leaving() {
             // The client will try another address.
             return Ok(());
@@ -79,6 +81,7 @@ impl Connection {
         let connection = Connection {
             caller,
             is_tunnel,
+            takes_refusal_data: agent.ends_with(client::TAKES_REFUSAL_DATA),
             ingress,
             limits,
             table: Table::default(),
@@ -268,12 +271,12 @@ impl Connection {
             };
         let (bytes, times_out_at) = (request.body.len(), Some(request.deadline + DEADLINE_GRACE));
         let trace = self.ingress.calls.context_for(request.trace);
-        let enter = || {
-            self.ingress
-                .enter_detailed(&resolved, request)
-                .map(move |(answer, _)| (stream, Done::Answered(answer)))
-                .boxed()
+        let takes_data = self.takes_refusal_data && resolved.endpoint.kind != wire::Kind::Stream;
+        let done = move |(answer, FailedAt { data, .. }): (Result<IngressResponse, Error>, FailedAt)| {
+            let attach = |error| FailedAt::attach(error, takes_data && data.is_some(), |at| at.data = data);
+            (stream, Done::Answered(answer.map_err(attach)))
         };
+        let enter = || self.ingress.enter_detailed(&resolved, request).map(done).boxed();
         let mut step = sdk::trace::with(trace, enter);
         // A query that need not wait is answered here, and never enters the table. It must not overtake an earlier call.
         if resolved.endpoint.kind == wire::Kind::Query && self.steps.is_empty() && self.has_capacity() {

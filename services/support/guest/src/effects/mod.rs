@@ -1,5 +1,6 @@
 //! One attempt of an invocation: its running pass, and the journal to which it appends.
 
+mod delegated;
 mod errors;
 mod retries;
 
@@ -415,7 +416,8 @@ impl Effects {
             let State { revision, pass, changed, .. } = &*self.lock();
             let has_other_effects = changed.has_other_effects || pass.skipped().next().is_some();
             let changed = Changed { has_other_effects, ..changed.clone() };
-            (*revision, pass.writes().next().is_some() || !pass.fetched.is_empty(), changed)
+            let has_acted = pass.writes().next().is_some() || !pass.fetched.is_empty() || changed.has_called_code;
+            (*revision, has_acted, changed)
         };
         if store.is_visitor && !visitors::has_room(&store.cx, &response, has_acted) {
             return Ok(Ok(false));

@@ -10,6 +10,7 @@ use super::table::{JOURNAL, PIECE_BYTES, Piece, SEAL_LABEL, VISITOR_JOURNAL, tab
 use crate::announcement::Announcement;
 use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, RUNNING, Start, requests, without_id};
 use crate::endpoint::is_plain_refusal;
+use crate::gateway::Invoker;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join};
 use schemars::JsonSchema;
@@ -207,6 +208,10 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
     let (table, due) = (table(is_visitor), retained.until);
     let Stored { revision, batches, .. } = read(tx, is_visitor)?;
     let entries = entries_of(&batches)?;
+    // The failed attempt of a worker leaves no journal.
+    if entries.is_empty() && !retained.endpoint.is_empty() {
+        return Ok([Invoker::Caller, Invoker::Trigger].map(|invoker| worker_prefix(tx.key(), invoker)).into());
+    }
     if !retained.keeps_refusals && matches!(entries.last(), Some(Entry::Response(it)) if is_plain_refusal(it)) {
         return Ok(vec![]);
     }
@@ -225,6 +230,13 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
         Some(if at >= last || Mutant::ExtendNoRefusal.is_on() { unless_refused(&id) } else { id })
     };
     Ok(entries.iter().enumerate().filter_map(prefix).filter(|_| !Mutant::ExtendNoWrite.is_on()).collect())
+}
+
+/// Returns how the request ids of a worker's writes begin. The server keeps those for a job as long as the job's own.
+pub fn worker_prefix(invocation: &str, invoker: Invoker) -> String {
+    let digest = invocation.rsplit(':').next().unwrap_or_default();
+    let invoker = if invoker == Invoker::Trigger { invoker } else { Invoker::Caller };
+    invoker.request_id(&format!("{digest:.32}"))
 }
 
 /// Returns the position from which no write has had a fallback. The failure of a write is stored before the next write
