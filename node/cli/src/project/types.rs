@@ -32,6 +32,9 @@ pub struct Types {
     /// Print one JSON Schema of all tables and endpoints instead, from which tools generate types for Rust or Python
     #[arg(long)]
     json_schema: bool,
+    /// Describe this installation of a running cluster instead of a project's folder
+    #[arg(long, value_name = "NAME", requires = "json_schema", conflicts_with = "folder")]
+    pub installation: Option<String>,
 }
 
 pub fn run(asked: &Types) -> Result<()> {

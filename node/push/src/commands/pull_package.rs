@@ -20,6 +20,12 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
     let main = inner.iter().position(Entry::is_main).map(|at| inner.remove(at).spec.code().clone()).unwrap_or_default();
     let mut env = main.env.cloned();
     env.shift_remove(MAIN_EXPORTS_VARIABLE);
+    // A package with workers has no `main`, but all its other code has the installer's variables too.
+    for (name, value) in inner.iter().flat_map(|other| other.spec.code().env.iter()) {
+        if declared.variables.contains(name) {
+            env.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+    }
     for other in inner {
         if let Spec::Code(code) = &mut other.spec
             && let Some(own) = code.env.typed_mut()
@@ -45,7 +51,7 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
         needs: grants,
         workers: interface.workers.clone(),
         env: env.into(),
-        timeout: main.timeout,
+        timeout: if *interface.workers { interface.timeout.clone() } else { main.timeout },
         memory: main.memory,
         ..ServiceOptions::default()
     };

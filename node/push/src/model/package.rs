@@ -66,6 +66,7 @@ impl Package {
         let written = Interface {
             summary,
             workers: service.workers.clone(),
+            timeout: if *service.workers { service.timeout.clone() } else { Field::default() },
             endpoints: self.endpoints.clone().into(),
             ..Interface::default()
         };
@@ -104,7 +105,7 @@ impl Package {
         env
     }
 
-    /// Returns the package as an ordinary project, in which `main` is a function.
+    /// Returns the package as an ordinary project, in which `main` is a function unless workers serve the endpoints.
     pub(crate) fn as_project(&self) -> File {
         let mut file = self.file.clone();
         file.root.add_triggers_to_tables();
@@ -114,7 +115,9 @@ impl Package {
         file.root.service.unset();
         file.root.endpoints.unset();
         file.root.name.set(PROJECT.into());
-        file.root.functions.edit().insert(MAIN_FUNCTION.into(), self.main());
+        if !*self.file.root.service.workers {
+            file.root.functions.edit().insert(MAIN_FUNCTION.into(), self.main());
+        }
         file
     }
 

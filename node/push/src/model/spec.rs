@@ -91,6 +91,7 @@ documents! {
         summary: String,
         endpoints: Map<Endpoint>,
         workers: bool,
+        timeout: u64,
     }
 
     /// `[endpoints.NAME]`, with the user's JSON Schemas.

@@ -105,7 +105,11 @@ fn publishes_project(folder: &Path) -> bool {
 }
 
 fn package(tools: &Tools, host: &File, name: &str, options: &Options) -> Result<Content> {
-    let package = Package::read(tools, &host.package_folder(name)?)?;
+    let mut package = Package::read(tools, &host.package_folder(name)?)?;
+    // No worker can connect to the cluster of `commons test`, so `main` stands in for them.
+    if options.is_simulation && package.file.root.service.main.is_given() {
+        package.file.root.service.edit().workers.unset();
+    }
     let outline =
         Project { deployable: Some(package.deployable(tools)?), ..Project::outline(tools, &package.as_project()) };
     let mut project = with_files(tools, outline, options)?;

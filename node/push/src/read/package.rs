@@ -59,8 +59,8 @@ fn mistakes(tools: &Tools, file: &File, endpoints: &Map<Endpoint>) -> Vec<String
         found.push(file.mistake(&["environments".into()], "a package has none. Its installer sets its env"));
     }
     found.extend(endpoints::mistakes(file, endpoints).iter().map(Mistake::to_string));
-    if file.root.service.main.is_absent() || file.root.endpoints.is_empty() {
-        let why = "a package needs at least one [endpoints.NAME], and `main`, the script that exports them";
+    if (file.root.service.main.is_absent() && !*file.root.service.workers) || file.root.endpoints.is_empty() {
+        let why = "a package needs at least one [endpoints.NAME], and `main`, the script that exports them, or `workers = true`";
         found.push(file.mistake(&["service".into()], why));
     }
     found

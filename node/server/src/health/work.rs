@@ -11,7 +11,7 @@ const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 const ALLOWANCES_NAMED_MAX: usize = 20;
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 7] = [
+const FAILURES: [(Measure, &str, &str); 8] = [
     (
         Measure::FailedRuns,
         "failed runs of workflows",
@@ -22,6 +22,11 @@ const FAILURES: [(Measure, &str, &str); 7] = [
         "runs with a step that keeps failing and is retried for a day",
         "in that account, commons workflow list --status running shows why; if it is a bug, deploy the fix and run \
          commons workflow upgrade",
+    ),
+    (
+        Measure::MissingWorkers,
+        "endpoints for which no worker is ready",
+        "start its workers; in that account, commons describe NAME shows those that are connected",
     ),
     (
         Measure::ActorDeadLetters,

@@ -6,10 +6,10 @@ use anyhow::Result;
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt;
 
-const OWN: [&str; 10] =
+pub const OWN: [&str; 10] =
     ["db", "cache", "space", "search", "wallet", "secret", "event", "function", "actor", "workflow"];
 /// The endpoints of those services that a package's code cannot call.
-const CLOSED: &str = "function.Deploy function.Update function.Upload function.Rollback function.Delete \
+pub const CLOSED: &str = "function.Deploy function.Update function.Upload function.Rollback function.Delete \
     function.Reserve function.Proxy actor.Deploy actor.Rollback actor.DeleteClass actor.Take actor.Commit \
     workflow.Deploy workflow.Rollback workflow.DeleteWorkflow";
 

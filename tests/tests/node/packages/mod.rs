@@ -15,6 +15,7 @@ mod stripe;
 mod switching;
 mod tenancy;
 mod upgrades;
+mod workers;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -79,9 +79,11 @@ impl Hub {
         let messages = stream::select(own, listen(cx, ALL_NODES.into()).await?);
         let serving = messages.for_each_concurrent(None, |message| hub.receive(cx, message)).boxed();
         // Publishing waits for the slowest node, so no message waits for another.
-        let sending = outbox.for_each_concurrent(None, |(topic, message)| async move {
-            let _ = cx.publish(&NOTES, &topic, &message).await;
-        }).boxed();
+        let sending = outbox
+            .for_each_concurrent(None, |(topic, message)| async move {
+                let _ = cx.publish(&NOTES, &topic, &message).await;
+            })
+            .boxed();
         select(pin!(join(serving, sending)), pin!(self.remove_when_unused(cx))).await;
         Ok(())
     }
@@ -194,5 +196,6 @@ async fn listen(cx: &Cx, topic: String) -> Result<BoxStream<'_, Message>> {
                 Err(_) => listener = cx.listen(&NOTES, &topic).await.ok()?,
             }
         }
-    }).boxed())
+    })
+    .boxed())
 }
