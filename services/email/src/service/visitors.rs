@@ -6,9 +6,9 @@
 use super::class::Class;
 use super::provider::{Route, route};
 use crate::api::*;
+use core::net::{IpAddr, Ipv6Addr};
 use sdk::prelude::*;
 use service_support_common::inner;
-use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
 /// Providers give one subscriber up to a /48 network.

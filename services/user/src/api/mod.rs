@@ -206,7 +206,7 @@ pub const PASSWORD_NEEDED: Reason = Reason::unauthorized("password_needed");
 pub const SUSPENDED: Reason = Reason::forbidden("user_suspended");
 /// Five logins have failed within a minute.
 pub const TOO_MANY_LOGINS: Reason = Reason::too_many("too_many_logins");
-/// Five mails have been sent to this address within an hour.
+/// Five mails have been sent to this address within an hour, or the visitor has used their share of the allowance.
 pub const TOO_MANY_MAILS: Reason = Reason::too_many("too_many_mails");
 pub const UNKNOWN_EMAIL: Reason = Reason::bad_request("unknown_email");
 /// A token or reset code is wrong, used or expired.

@@ -1,6 +1,7 @@
 //! Tests publishable tokens and users' access tokens on one node.
 
 mod every_endpoint;
+mod mail;
 mod recent_calls;
 mod retries;
 mod sign_in;

@@ -139,6 +139,7 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
     let (node, other) = tokio::try_join!(node(), node())?;
     let source = "export default { async fetch(request, env) {
         if (request.url.endsWith('/relay')) return fetch(env.OTHER + '/healthz');
+        if (request.url.endsWith('/form')) return new Response('<form>', { headers: { 'content-type': 'text/html' } });
         const headers = { 'content-type': 'text/javascript', 'set-cookie': 'a=1', 'content-security-policy': '', 'x-own': 'yes' };
         const seen = [request.method, request.url, await request.text(), ...['cookie', 'authorization', 'commons-trigger'].map((name) => request.headers.get(name))];
         return new Response(JSON.stringify(seen), { status: 418, headers }) } }";
@@ -155,6 +156,9 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
     assert!(reply.header("content-security-policy").context("no CSP header")?.starts_with("sandbox;"));
     assert_eq!(http.visit("/fn/page/relay", &[]).await?.text(), "ok\n");
     assert_eq!(http.visit("/fn/nothing", &[]).await?.code, 404);
+    let form = http.visit("/fn/page/form", &[]).await?;
+    let policy = form.header("content-security-policy").context("no CSP header")?;
+    assert!(policy.starts_with("sandbox allow-forms; default-src 'none';") && policy.ends_with("form-action 'self'"));
     node.check_no_panic()
 }
 
