@@ -31,6 +31,7 @@ mod compare;
 mod curves;
 mod database;
 mod disk;
+mod endpoint;
 mod figures;
 mod flood;
 mod functions;

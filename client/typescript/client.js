@@ -6,7 +6,7 @@ import { keepUndefined } from "./ids.js";
 import { serveEndpoints } from "./serve.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
-import { Transport } from "./transport.js";
+import { IS_STREAM, Transport } from "./transport.js";
 import { watchActor } from "./watcher.js";
 import { runWorker } from "./worker.js";
 import { workflowRun } from "./workflow.js";
@@ -37,6 +37,11 @@ export class Client {
   #streams;
   #services;
   #edition;
+  /**
+   * The endpoints of installations that have turned out to be streams.
+   * @type {Set<string>}
+   */
+  #knownStreams = new Set();
 
   /**
    * @param {Record<string, Record<string, Kind>>} services
@@ -98,7 +103,12 @@ export class Client {
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);
-      return this.#send(kind, service, name, request, options);
+      const path = `${service}/${name}`;
+      const reply = this.#knownStreams.has(path) ? IS_STREAM : await this.#send(kind, service, name, request, options);
+      if (reply !== IS_STREAM) return reply;
+      this.#knownStreams.add(path);
+      if (options.idempotencyKey !== undefined) throw new TypeError("idempotencyKey: a stream runs its handler each time it is opened");
+      return this.#streams.open(path, request ?? {}, options);
     };
     return kind === "stream" ? call : withPaging(call);
   }

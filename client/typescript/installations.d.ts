@@ -1,17 +1,26 @@
 // Installed packages, as their callers and their own code see them. The output of `commons types` lists their endpoints.
 
 import type { HostNeeds, Installations, Services, UntypedDb } from "./index.js";
+import type { ServerClient } from "./server.js";
 import type { Json } from "./types.js";
 
 /** The second argument of a package's endpoint. */
 export interface HandlerContext {
   /** The host's end user who is calling, or `null` for any other caller. */
   readonly user: { id: string; email: string; verified: boolean; proved_email?: string } | null;
+  /** Like `commons`, but under the rules for the user or visitor who is calling. For any other caller, its calls fail. */
+  readonly asUser: ServerClient;
 }
 
 /** The function behind a package's endpoint. It need not return anything if its reply has no required field. */
 export type Handler<Request, Response> = (request: Request, context: HandlerContext) => Reply<Response> | Promise<Reply<Response>>;
 type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
+
+/** The async generator behind an endpoint with `stream`. The signal aborts when the reader has left. */
+export type StreamHandler<Request, Item> = (
+  request: Request,
+  context: HandlerContext & { readonly signal: AbortSignal },
+) => AsyncIterable<Item> | Promise<AsyncIterable<Item>>;
 
 type ChangeOp = "create" | "update" | "delete";
 
@@ -45,6 +54,9 @@ type Method<Endpoint, Options> = Endpoint extends { request: infer Request; resp
   ? Call<Request, Options, Promise<Response>> &
     ("cursor" extends keyof Request & keyof Response ? Paging<Request, Options, Response, ItemOf<Response[keyof Response]>> : unknown)
   : never;
+type MethodOrStream<Endpoint, ForCall, ForStream> = Endpoint extends { request: infer Request; response: infer Item; stream: true }
+  ? Call<Request, ForStream, Promise<AsyncGenerator<Item, void>>>
+  : Method<Endpoint, ForCall>;
 type UntypedMethod<Options> = Call<object, Options, Promise<Json>> & Paging<object, Options, Json, Json>;
 
 /** The services of which an installation has its own copy. */
@@ -57,7 +69,7 @@ type Allowed<Name> = Name extends keyof HostNeeds ? (HostNeeds[Name] & string) |
 type Implied<Name, Needed> = Name extends "host.db" ? ("read" extends Needed ? "get" : never) : never;
 
 type ServiceOf<Name, ForCall, ForStream> = Name extends keyof Installations
-  ? { readonly [Endpoint in keyof Installations[Name]]: Method<Installations[Name][Endpoint], ForCall> }
+  ? { readonly [Endpoint in keyof Installations[Name]]: MethodOrStream<Installations[Name][Endpoint], ForCall, ForStream> }
   : Name extends `${string}.host.${infer Service extends keyof Services}` ? BuiltIn<ForCall, ForStream>[Service]
   : Name extends `${string}.${infer Service extends keyof Services}`
     ? Only<BuiltIn<ForCall, ForStream>[Service], Allowed<Name>>

@@ -42,6 +42,8 @@ export class SharedSocket {
   isClosed = false;
   /** Whether the node has answered in this protocol. An older node cannot, and a proxy may block WebSockets. */
   hasAnswered = false;
+  /** Whether a frame may have reached the node. */
+  hasSent = false;
   #socket;
   /** @type {Map<unknown, Inbox>} */
   #inboxes = new Map();
@@ -61,6 +63,7 @@ export class SharedSocket {
   constructor(Socket, url) {
     this.#socket = /** @type {WebSocket} */ (new Socket(`${url.replace(/^http/, "ws")}/v1/_/streams`));
     this.#socket.onopen = () => {
+      this.hasSent = true;
       for (const text of this.#unsent ?? []) this.#socket.send(text);
       this.#unsent = undefined;
     };

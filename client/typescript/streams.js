@@ -112,7 +112,7 @@ export class Streams {
     const { signal } = options;
     const body = encode(request);
     const isRedelivered = withoutInstallation(endpoint) === "event/Consume" && Boolean(request.group);
-    return this.#transport.retry(options, async (attempt) => {
+    return this.#transport.retry(isDeclared(endpoint) ? { ...options, isPaid: true } : options, async (attempt) => {
       attempt.signal.throwIfAborted();
       const shared = body.length <= SHARED_REQUEST_LENGTH_MAX ? this.#socketFor(attempt) : undefined;
       try {
@@ -122,7 +122,8 @@ export class Streams {
           return opened;
         }
       } catch (error) {
-        if (shared?.hasAnswered || attempt.signal.aborted) {
+        const mayHaveRun = shared?.hasSent && isDeclared(endpoint);
+        if (shared?.hasAnswered || mayHaveRun || attempt.signal.aborted) {
           // The node hangs or is cut off from its cluster, so the next try must not be tied to it.
           const isFailing = error instanceof CommonsError ? error.code >= 503 : !signal?.aborted;
           if (isFailing && shared === this.#shared && this.#hasOtherNodes) this.#shared = undefined;
@@ -140,6 +141,12 @@ export class Streams {
     return this.#shared;
   }
 }
+
+/**
+ * Returns whether a project or a package declares the stream. Opening it runs a handler, which must not happen twice.
+ * @param {string} endpoint
+ */
+const isDeclared = (endpoint) => /^\w*-[\w-]*\//.test(endpoint);
 
 /**
  * Turns `meeting-rooms.db/Watch` into `db/Watch`.

@@ -67,7 +67,7 @@ export interface Credentials {
   renew(): Promise<void>;
 }
 
-export type TransportOptions = CallOptions & { session?: Credentials | undefined };
+export type TransportOptions = CallOptions & { session?: Credentials | undefined; isPaid?: boolean };
 
 /** One try of a call. `signal` aborts when its time is over. */
 export interface Attempt {
@@ -91,6 +91,7 @@ export class Transport {
   retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
 }
 
+export const IS_STREAM: object;
 export function asCommonsError(cause: unknown): CommonsError;
 export function nodeError(object: object): CommonsError;
 export function mayPass(error: CommonsError): boolean;

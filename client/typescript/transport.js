@@ -13,6 +13,9 @@ const WARNINGS_MAX = 100;
 const MISSING_TOKEN = "cmn_missing";
 const MISSING_TOKEN_HINT = "Nobody is signed in, and the client's `token` is missing. Create the client with a publishable token.";
 
+/** Takes the place of the reply if the endpoint of an installation turns out to be a stream. */
+export const IS_STREAM = {};
+
 /** Whether a token was meant to be there. Outside a page, an unset variable is the usual way to call `commons dev`. */
 const lacksToken = (options) => [null, "null", "undefined"].includes(options.token) || (globalThis.document && "token" in options && !options.token);
 
@@ -98,7 +101,12 @@ export class Transport {
   async read(path, request, options = {}) {
     const body = encode(request);
     const runsFunction = RUNS_FUNCTION.test(path);
-    const reply = await this.retry({ ...options, runsFunction }, async (attempt) => (await this.#post(path, body, attempt)).json());
+    const reply = await this.retry({ ...options, runsFunction }, async (attempt) => {
+      // If the endpoint is a stream, the node then runs nothing and answers 204.
+      if (runsFunction) attempt.headers.set("Accept", "application/json; stream=no");
+      const response = await this.#post(path, body, attempt);
+      return runsFunction && response.status === 204 ? IS_STREAM : response.json();
+    });
     this.reportWarnings(reply, path.slice("/v1/".length));
     return reply;
   }

@@ -9,5 +9,5 @@ export interface PluginOptions {
   urls?: string[];
 }
 
-/** While Vite serves the page, this pushes the project to `commons dev`, writes `commons.d.ts` and serves `/commons.json`. */
+/** While Vite serves the page, this pushes the project to `commons dev`, writes `commons.d.ts`, and serves `/commons.json` and the app's `routes`. */
 export default function commons(options: PluginOptions): { name: string };

@@ -2,20 +2,23 @@
 
 import { execFile, spawn } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
+import { request as httpRequest } from "node:http";
+import { request as httpsRequest } from "node:https";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { pipeline } from "node:stream";
 import { promisify } from "node:util";
 
 /**
  * @import { EventEmitter } from "node:events"
- * @import { RequestListener } from "node:http"
+ * @import { IncomingMessage, ServerResponse } from "node:http"
  * @import { PluginOptions } from "./vite.js"
  * @typedef {{ cwd: string, env: NodeJS.ProcessEnv }} Surroundings
  * @typedef {object} Server The parts of Vite's server that the plugin uses.
- * @property {{ root: string, logger: Record<"info" | "error", (text: string) => void> }} config
+ * @property {{ root: string, publicDir: string, build: { outDir: string }, logger: Record<"info" | "error", (text: string) => void> }} config
  * @property {EventEmitter | null} httpServer
  * @property {EventEmitter} watcher
- * @property {{ use(path: string, listener: RequestListener): void }} middlewares
+ * @property {{ use(path: string, listener: (request: IncomingMessage, response: ServerResponse, next: () => void) => void): void }} middlewares
  */
 
 /** These would let a push reach production, or make the first build a development build. */
@@ -29,7 +32,7 @@ export default function commons({ app, node = process.env.COMMONS_NODE || "127.0
     // A node's data directory changes all the time.
     config: () => ({ server: { watch: { ignored: ["**/commons-dev/**"] } } }),
     /** @param {Server} server */
-    async configureServer({ config: { root, logger }, httpServer, watcher, middlewares }) {
+    async configureServer({ config: { root, publicDir, build, logger }, httpServer, watcher, middlewares }) {
       // Vitest also loads the configuration, but serves no page.
       if (!httpServer) return;
       const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !HIDDEN_VARIABLES.includes(name)));
@@ -38,7 +41,11 @@ export default function commons({ app, node = process.env.COMMONS_NODE || "127.0
       await run(["call", ...target, "app", "List"], surroundings).catch((error) => {
         throw new Error(`Start \`commons dev\` first. It must answer at ${node}.\n${error.message}`);
       });
+      const manifest = resolve(root, publicDir, "app.toml");
+      const readRoutes = async () => routesOf(await updateManifest(manifest, resolve(root, build.outDir, "app.toml")));
+      let routes = await readRoutes();
       watcher.on("change", (file) => {
+        if (resolve(file) === manifest) readRoutes().then((read) => (routes = read), (error) => logger.error(error.message));
         if (resolve(file) === resolve(root, "commons.toml")) writeTypes(surroundings).catch((error) => logger.error(error.message));
       });
       middlewares.use("/commons.json", async (_, response) => {
@@ -49,6 +56,13 @@ export default function commons({ app, node = process.env.COMMONS_NODE || "127.0
           logger.error(String(error));
           response.writeHead(502, { "content-type": "text/plain" }).end(String(error));
         }
+      });
+      middlewares.use("/", (request, response, next) => {
+        if (!routes.some((route) => matches(route, request.url?.split("?")[0] ?? ""))) return next();
+        pushedApp(app, target, surroundings).then((pushed) => forward(pushed, request, response)).catch((error) => {
+          logger.error(String(error));
+          response.writeHead(502, { "content-type": "text/plain" }).end(String(error));
+        });
       });
       await keepPushing([...target, ...urls.map((url) => `--url=${url}`)], surroundings, httpServer, logger);
     },
@@ -74,13 +88,73 @@ async function writeTypes(surroundings) {
 }
 
 /**
+ * Returns the text of `app.toml`, and updates its copy in the build, because `push --watch` does not build again.
+ * @param {string} source
+ * @param {string} copy
+ */
+async function updateManifest(source, copy) {
+  const [text, built] = await Promise.all([source, copy].map((file) => readFile(file, "utf8").catch(() => "")));
+  if (text && built && text !== built) await writeFile(copy, text);
+  return text ?? "";
+}
+
+/** Returns the strings in the list `routes`. The push reports any mistake in the file. @param {string} manifest */
+function routesOf(manifest) {
+  const rest = /^\s*["']?routes["']?\s*=\s*\[(.*)/ms.exec(manifest)?.[1] ?? "";
+  const words = Array.from(rest.matchAll(/"[^"]*"|'[^']*'|#.*|]/g), ([word]) => word);
+  return words.slice(0, words.indexOf("]")).filter((word) => !word.startsWith("#")).map((word) => word.slice(1, -1));
+}
+
+/**
+ * Matches a path as a node does.
+ * @param {string} route
+ * @param {string} path
+ */
+function matches(route, path) {
+  const [start = "", end] = encodeURI(route).split("*");
+  if (end === undefined) return path === start;
+  return (path.startsWith(start) && path.slice(start.length).endsWith(end)) || (!end && `${path}/` === start);
+}
+
+/**
+ * Passes a request to the pushed app, and streams both bodies.
+ * @param {{ url: string, backend: string }} app
+ * @param {IncomingMessage} request
+ * @param {ServerResponse} response
+ */
+function forward({ url, backend }, request, response) {
+  // Node.js cannot resolve `APP.localhost` on every system, so only the header has that name.
+  const { host, pathname } = new URL(url);
+  const headers = { ...Object.fromEntries(Object.entries(request.headers).filter(([name]) => !name.startsWith(":"))), host };
+  const send = backend.startsWith("https:") ? httpsRequest : httpRequest;
+  return new Promise((answered, failed) => {
+    const sent = send(backend, { method: request.method, path: pathname.replace(/\/$/, "") + request.url, headers }, (answer) => {
+      delete answer.headers["transfer-encoding"];
+      answered(pipeline(answer, response.writeHead(answer.statusCode ?? 502, answer.headers), () => {}));
+    });
+    response.once("close", () => sent.destroy());
+    request.pipe(sent.on("error", failed));
+  });
+}
+
+/**
+ * @param {string} app
+ * @param {string[]} target
+ * @param {Surroundings} surroundings
+ * @returns {Promise<{ url: string, backend: string }>}
+ */
+async function pushedApp(app, target, surroundings) {
+  return JSON.parse(await run(["call", ...target, "--output=json", "app", "Status", JSON.stringify({ name: app })], surroundings)).service;
+}
+
+/**
  * Returns the `commons.json` of the pushed app, so that the page has the same rights as after a deploy.
  * @param {string} app
  * @param {string[]} target
  * @param {Surroundings} surroundings
  */
 async function pushedConfig(app, target, surroundings) {
-  const { service } = JSON.parse(await run(["call", ...target, "--output=json", "app", "Status", JSON.stringify({ name: app })], surroundings));
+  const service = await pushedApp(app, target, surroundings);
   const response = await fetch(`${service.backend.replace(/\/$/, "")}/commons.json`);
   if (!response.ok) throw new Error(`commons.json of the app ${app} has the status ${response.status}. Does the app have \`publishable\`?`);
   return response.text();

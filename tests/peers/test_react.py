@@ -36,9 +36,12 @@ class React(PeerTest):
             ("src/Posts.tsx", "created desc", "craeted desc", "craeted"),
             ("src/Posts.tsx", '["author"]', '["auhtor"]', "auhtor"),
             ("src/Posts.tsx", "db.delete", "db.delte", "delte"),
-            ("functions/stats.ts", "/posts", "/psots", "psots"),
-            ("functions/stats.ts", "?.name", "?.nmae", "nmae"),
-            ("functions/stats.ts", "db.count", "db.cuont", "cuont"),
+            ("functions/api.ts", "/posts", "/psots", "psots"),
+            ("functions/api.ts", "?.name", "?.nmae", "nmae"),
+            ("functions/api.ts", "db.count", "db.cuont", "cuont"),
+            ("functions/api.ts", "post.id", "post.di", "di"),
+            ("src/Stats.tsx", "api.stats", "api.stast", "stast"),
+            ("src/Find.tsx", "api.find({ text })", "api.find({ txet: text })", "txet"),
         ]
         expected = {}
         for number, (name, right, wrong, word) in enumerate(mistakes):

@@ -4,6 +4,8 @@
 // A service or a method is made when its name is first used. The engine does not know the endpoints, so the node
 // refuses a wrong one. They are inherited, so that the object's own members cost nothing more.
 
+import { actorProxy } from "../../client/typescript/actor.js";
+import { runTransaction } from "../../client/typescript/transaction.js";
 import { Blob } from "./blob.js";
 import { Buffer } from "./buffer.js";
 import { pending, setTimeout } from "./host.js";
@@ -37,8 +39,29 @@ let membersOfScript = [];
  */
 export const leaveToScript = (names) => void (membersOfScript = names);
 
-/** @param {Fields} commons Its `call` is looked up for every call, because a migration replaces it. */
-export function addServices(commons) {
+/**
+ * Returns an object like `commons`.
+ * @param {typeof import("./network.js").call} call @param {typeof import("./network.js").stream} stream
+ * @param {(name: string) => boolean} isOfScript
+ */
+export function newClient(call, stream, isOfScript = (name) => membersOfScript.includes(name)) {
+  const commons = {
+    call,
+    stream,
+    /** @param {string} name @param {string} key @returns {object} */
+    actor: (name, key) => actorProxy((endpoint, body, options) => commons.call("actor", endpoint, body, options), name, key),
+    /** @param {string} database @param {(tx: object) => unknown} callback @returns {Promise<unknown>} */
+    transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
+  };
+  addServices(commons, isOfScript);
+  return commons;
+}
+
+/**
+ * @param {Fields} commons Its `call` is looked up for every call, because a migration replaces it.
+ * @param {(name: string) => boolean} isOfScript
+ */
+function addServices(commons, isOfScript) {
   /** @type {(target: object, service: string) => Fields} */
   const withMethods = (target, service) => inherit(target, (name) => methodOf(commons, service, name));
   /** @type {(name: string, id: string) => object} */
@@ -46,7 +69,7 @@ export function addServices(commons) {
   /** Takes the name of an installation, `NAME.SERVICE` or `host.SERVICE`. @type {(name: string) => Fields} */
   const service = (name) => withMethods(Object.create(null), name);
   inherit(commons, (name) => {
-    if (membersOfScript.includes(name)) return undefined;
+    if (isOfScript(name)) return undefined;
     if (name === "service") return service;
     return SERVICES.includes(name) ? withMethods(name === "workflow" ? workflow : {}, name) : undefined;
   });
@@ -78,12 +101,29 @@ function inherit(target, make) {
 function methodOf(commons, service, name) {
   const endpoint = name[0].toUpperCase() + name.slice(1);
   if (STREAMS.includes(`${service.split(".").pop()}.${endpoint}`)) {
-    return async (request, options) => (await commons.stream(service, endpoint, request ?? {}, only("signal", options))).values();
+    return (request, options) => open(commons, service, endpoint, request, options);
   }
-  return withPaging(async (request, options) => {
+  /** @type {Method} */
+  const call = async (request, options) => {
     const hasBinary = request && Object.values(request).some(isBinary);
     return commons.call(service, endpoint, hasBinary ? await pending(encodeBinary(request)) : (request ?? {}), only("key", options));
+  };
+  if (!service.includes("-")) return withPaging(call);
+  // Only the node knows which endpoints of an installation are streams. It says so without running anything.
+  return withPaging(async (request, options) => {
+    if (options?.signal) return open(commons, service, endpoint, request, options);
+    try {
+      return await call(request, options);
+    } catch (/** @type {any} */ error) {
+      if (error?.reason !== "is_stream" || error.outcome !== "not_run") throw error;
+      return open(commons, service, endpoint, request, options);
+    }
   });
+}
+
+/** @param {Fields} commons @param {string} service @param {string} endpoint @param {Fields} [request] @param {Fields} [options] */
+async function open(commons, service, endpoint, request, options) {
+  return (await commons.stream(service, endpoint, request ?? {}, only("signal", options))).values();
 }
 
 /**

@@ -1,10 +1,12 @@
 // Passes a call of a package's endpoint to the export of the same name. The `package` service validates both sides.
 
 import { Refusal, refusalExtras } from "./actor.js";
+import { asUser } from "./as-user.js";
 import { encode, wellFormed } from "./encoding.js";
 import { Response, newResponse } from "./fetch.js";
 import { host } from "./host.js";
-import { actorRefusals, jsonOf } from "./network.js";
+import { sendItems } from "./items.js";
+import { innerRefusals, jsonOf } from "./network.js";
 
 export const ENDPOINTS_ENTRYPOINT = "commons:endpoints";
 const DETAIL_CHARS_MAX = 1000;
@@ -21,22 +23,31 @@ export function checkEndpoints(exports, names = "") {
 export async function answerEndpoint(exports, body) {
   if (body[0] !== "[") throw new TypeError("this function serves a package: call its endpoints instead");
   // `caller` is `false` for a visitor, and `null` for an ordinary token.
-  const [name, request, caller] = JSON.parse(body);
+  const [name, request, caller, isStream] = JSON.parse(body);
   const user = caller || null;
   if (typeof exports?.[name] !== "function") throw new TypeError(`main does not export ${name}`);
   try {
-    const reply = (await exports[name](request, { user })) ?? {};
-    // JSON would turn these into an empty object.
-    if (reply instanceof Response || reply instanceof Error || reply instanceof Map || reply instanceof Set) {
-      throw new TypeError(`${name} must return a plain object, but returned a ${reply.constructor.name}`);
-    }
-    return newResponse(jsonOf(reply), {});
+    if (!isStream) return newResponse(print(name, "return", (await exports[name](request, { user, asUser })) ?? {}), {});
+    await sendItems(name, (signal) => exports[name](request, { user, asUser, signal }), (item) => print(name, "yield", item ?? null));
+    return newResponse("{}", {});
   } catch (/** @type {any} */ error) {
     if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
-    // The actor's text was not written for end users.
-    if (actorRefusals.has(error)) return refuse(error.reason, caller === null ? error.detail : error.reason);
+    // Its text was not written for end users, and may quote what the code has sent.
+    if (innerRefusals.has(error)) return refuse(error.reason, caller === null ? error.detail : error.reason);
     throw error;
   }
+}
+
+/** Returns the JSON of a reply or an item. @param {string} name @param {"return" | "yield"} verb @param {any} value */
+function print(name, verb, value) {
+  // JSON would turn these into an empty object.
+  if (value instanceof Response || value instanceof Error || value instanceof Map || value instanceof Set) {
+    throw new TypeError(`${name} must ${verb} a plain object, but ${verb}ed a ${value.constructor.name}`);
+  }
+  if (value?.[Symbol.asyncIterator]) {
+    throw new TypeError(`${name} ${verb}ed a stream, which needs ${verb === "yield" ? "yield*" : "stream = true"}`);
+  }
+  return jsonOf(value);
 }
 
 /**

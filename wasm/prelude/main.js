@@ -7,11 +7,9 @@
 // response's stream.
 
 import "./builtins.js";
-import { actorProxy } from "../../client/typescript/actor.js";
-import { runTransaction } from "../../client/typescript/transaction.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest, prepareActors } from "./actor.js";
 import { hasReads } from "./bodies.js";
-import { addServices } from "./client.js";
+import { newClient } from "./client.js";
 import { console, describe } from "./console.js";
 import { rules } from "./edition.js";
 import { decode, wellFormed } from "./encoding.js";
@@ -86,15 +84,7 @@ let isTestFile = false;
 /** How many promises of `waitUntil` have not settled. */
 let extensions = 0;
 
-const commons = {
-  call,
-  stream,
-  /** @param {string} name @param {string} key @returns {object} */
-  actor: (name, key) => actorProxy((endpoint, body, options) => commons.call("actor", endpoint, body, options), name, key),
-  /** @param {string} database @param {(tx: object) => unknown} callback @returns {Promise<unknown>} */
-  transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
-};
-addServices(commons);
+const commons = newClient(call, stream);
 
 const process = {
   get env() {

@@ -4,6 +4,7 @@ import { keepUndefined } from "../../client/typescript/ids.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
+import { AbortSignal as Signals } from "./events.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
 import { Permits, edition, host, inTurn, pending, request, send } from "./host.js";
 
@@ -194,44 +195,62 @@ function parseReply(service, endpoint, reply) {
 }
 
 /**
- * The errors with which the account's own actors have refused calls.
+ * The errors with which the account's own actors have refused calls, and those with which services have refused a user.
+ * An endpoint that does not catch one passes its reason on.
  * @type {WeakSet<object>}
  */
-export const actorRefusals = new WeakSet();
+export const innerRefusals = new WeakSet();
 
-/** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
-export async function call(service, endpoint, body = {}, options = {}) {
-  const failure = failureOf(service, endpoint);
-  const json = jsonOf(keepUndefined(service, endpoint, body, edition));
-  const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
-  if (!reply.error) return parseReply(service, endpoint, reply);
-  const error = failure(reply.error);
-  const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
-  if (isRefusal && service === "actor" && error.id === "actor.call") actorRefusals.add(error);
-  throw error;
+/** Returns a function that makes calls. @param {string} prefix Tells the host as whom, unless that is the account. */
+export function callWith(prefix) {
+  /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
+  return async function call(service, endpoint, body = {}, options = {}) {
+    const failure = failureOf(service, endpoint);
+    const json = jsonOf(keepUndefined(service, endpoint, body, edition));
+    const reply = await request("call", [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
+    if (!reply.error) return parseReply(service, endpoint, reply);
+    const error = failure(reply.error);
+    const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
+    const isOfActor = service === "actor" && error.id === "actor.call";
+    if (isRefusal && (isOfActor || (prefix && [403, 404].includes(error.code)))) innerRefusals.add(error);
+    throw error;
+  };
 }
 
-/**
- * Opens a stream of the catalogue. The promise resolves to its items once it is live, and can also be iterated itself.
- * @param {string} service @param {string} endpoint @param {unknown} body @param {{ signal?: Signal }} options
- */
-export function stream(service, endpoint, body = {}, options = {}) {
-  const opening = (async () => {
-    const [json, names] = [jsonOf(keepUndefined(service, endpoint, body, edition)), [service, endpoint].map(wellFormed)];
-    const opened = new HostStream(options.signal, failureOf(service, endpoint));
-    await opened.open(() => send("open", [opened.id, ...names], json));
-    /** @param {ReadableStreamDefaultController<unknown>} controller */
-    const pull = async (controller) => {
-      const reply = await opened.read();
-      if (reply.hasMore) controller.enqueue(parseReply(service, endpoint, reply));
-      else controller.close();
-    };
-    // Nothing is read ahead, because an item counts as consumed when the next one is asked for.
-    return new ReadableStream({ pull, cancel: () => opened.close() }, { highWaterMark: 0 });
-  })();
-  return Object.assign(opening, {
-    async *[Symbol.asyncIterator]() {
-      yield* /** @type {any} */ (await opening);
-    },
-  });
+/** @type {Signal | undefined} */
+let closesStreams;
+/** Lets a signal close all streams of the catalogue that are opened from now on. @param {Signal} signal */
+export const closeStreamsOn = (signal) => void (closesStreams = signal);
+
+/** Works like `callWith`, for streams. @param {string} prefix */
+export function streamWith(prefix) {
+  /**
+   * Opens a stream of the catalogue. The promise resolves to its items once it is live, and can also be iterated itself.
+   * @param {string} service @param {string} endpoint @param {unknown} body @param {{ signal?: Signal }} options
+   */
+  return function stream(service, endpoint, body = {}, options = {}) {
+    const opening = (async () => {
+      const json = jsonOf(keepUndefined(service, endpoint, body, edition));
+      /** @type {any[]} */
+      const signals = [options.signal, closesStreams].filter(Boolean);
+      const opened = new HostStream(signals.length > 1 ? Signals.any(signals) : signals[0], failureOf(service, endpoint));
+      await opened.open(() => send("open", [opened.id, prefix + wellFormed(service), wellFormed(endpoint)], json));
+      /** @param {ReadableStreamDefaultController<unknown>} controller */
+      const pull = async (controller) => {
+        const reply = await opened.read();
+        if (reply.hasMore) controller.enqueue(parseReply(service, endpoint, reply));
+        else controller.close();
+      };
+      // Nothing is read ahead, because an item counts as consumed when the next one is asked for.
+      return new ReadableStream({ pull, cancel: () => opened.close() }, { highWaterMark: 0 });
+    })();
+    return Object.assign(opening, {
+      async *[Symbol.asyncIterator]() {
+        yield* /** @type {any} */ (await opening);
+      },
+    });
+  };
 }
+
+export const call = callWith("");
+export const stream = streamWith("");

@@ -110,8 +110,12 @@ impl Forwarder {
             };
             let until = match kind {
                 // An internal stream carries the response to an HTTP request for a public URL. It starts only once that
-                // response is ready, so it gets the call's whole time.
-                Kind::Stream if call.endpoint.name.starts_with('~') => call.deadline,
+                // response is ready, so it gets the call's whole time. So does any other stream that runs users' code.
+                Kind::Stream
+                    if call.endpoint.name.starts_with('~') || super::invocations::is_invocation(&call.endpoint) =>
+                {
+                    call.deadline
+                }
                 Kind::Local | Kind::Stream => retries.attempt_deadline(READ_ATTEMPT),
                 _ => call.deadline,
             };

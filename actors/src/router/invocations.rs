@@ -13,7 +13,10 @@ use wire::endpoint::property::Property;
 ///
 /// Pass the service's own copy of the endpoint. Only that has the table's properties if it is declared outside the table.
 pub fn is_invocation(endpoint: &Endpoint) -> bool {
-    let runs_code = if endpoint.kind == Kind::Stream { endpoint.name == "~Visit" } else { !endpoint.reads };
+    let runs_code = match endpoint.kind {
+        Kind::Stream => endpoint.name == "~Visit" || endpoint.has(Property::RunsPackage),
+        _ => !endpoint.reads,
+    };
     runs_code && (endpoint.has(Property::ServesVisitors) || endpoint.has(Property::RunsPackage))
 }
 

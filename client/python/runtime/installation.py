@@ -8,6 +8,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from . import codec
+from .errors import CommonsError
+from .stream import Stream
 from .transport import Exchange, Transport
 
 
@@ -18,6 +20,7 @@ class Installation:
         if not re.fullmatch(r"[\w-]+(\.host\.[\w-]+|\.\w+)?", name, re.ASCII):
             raise ValueError(f"service: {name!r} is not the name of an installation")
         self._transport, self._name = transport, name
+        self._streams: set[str] = set()
 
     def __getattr__(self, method: str) -> Callable[..., Any]:
         if not re.fullmatch(r"[A-Za-z]\w*", method, re.ASCII):
@@ -34,11 +37,19 @@ class Installation:
         timeout_s: float | None = None,
         **fields: Any,
     ) -> Any:
-        # The client does not know which endpoints write, so every call gets an id.
-        request_id = str(uuid.uuid4()) if request_id is None else request_id
         # A package may tell null from a missing field, so None is sent too.
-        body = codec.to_json({**(request or {}), **{_field(name): value for name, value in fields.items()}})
-        return self._transport.send(f"/v1/{self._name}/{endpoint}", body, request_id, timeout_s, Exchange.read_json)
+        body = {**(request or {}), **{_field(name): value for name, value in fields.items()}}
+        path = f"/v1/{self._name}/{endpoint}"
+        if endpoint not in self._streams or request_id is not None:
+            # The client does not know which endpoints write, so every call gets an id. A stream refuses it.
+            sent_id = str(uuid.uuid4()) if request_id is None else request_id
+            try:
+                return self._transport.send(path, codec.to_json(body), sent_id, timeout_s, Exchange.read_json)
+            except CommonsError as error:
+                if error.reason != "is_stream" or error.outcome == "ran" or request_id is not None:
+                    raise
+                self._streams.add(endpoint)
+        return Stream(self._transport, path, body, timeout_s, lambda item: item, codec.to_json)
 
 
 def _field(argument: str) -> str:

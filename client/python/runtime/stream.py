@@ -29,7 +29,9 @@ class Stream(Generic[T]):
         request: resume.Request,
         timeout_s: float | None,
         decode: Callable[[Any], T],
+        encode: Callable[[resume.Request], bytes] = codec.encode,
     ) -> None:
+        self._encode = encode
         self._transport, self._path, self._timeout_s, self._decode = transport, path, timeout_s, decode
         self._request: resume.Request | None = request
         self._closed = threading.Event()
@@ -71,7 +73,7 @@ class Stream(Generic[T]):
         self._exchange.connection.close()
 
     def _open(self, request: resume.Request) -> None:
-        exchange = self._transport.send(self._path, codec.encode(request), None, self._timeout_s, lambda it: it)
+        exchange = self._transport.send(self._path, self._encode(request), None, self._timeout_s, lambda it: it)
         exchange.sock.settimeout(_SILENCE_S)
         try:
             date = parsedate_to_datetime(exchange.response.getheader("Date", ""))

@@ -143,7 +143,8 @@ class Transport:
         longest_s = _FUNCTION_TIMEOUT_S if runs_function else _ATTEMPT_TIMEOUT_S
         deadline = time.monotonic() + timeout_s
         # `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
-        is_paid = path.startswith("/v1/ai/") or ".host.ai/" in path
+        # Neither does the stream of an installation, which is the only call to one without a request id.
+        is_paid = path.startswith("/v1/ai/") or ".host.ai/" in path or (runs_function and request_id is None)
         # A node that hangs must leave time for another.
         attempt_s = min(timeout_s / 2 if len(self._nodes) > 1 and not is_paid else timeout_s, longest_s)
         known: Outcome = "not_run"

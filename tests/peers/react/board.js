@@ -34,6 +34,25 @@ async function join(page, name) {
   await rename(page, name);
 }
 
+async function finds(page, text, posts) {
+  await submit(page, { "Text to find": text }, "Find");
+  await page.getByText(`Matches: ${posts.length}`).waitFor();
+  assert.deepEqual(await page.locator("blockquote").allTextContents(), posts);
+}
+
+/** Adds a module outside the site while Vite runs. Its route must get the user and the body. */
+async function addModule(page) {
+  const reply = "new Response(`${JSON.parse(request.headers.get('commons-user')!).email} ${await request.text()}`)";
+  writeFileSync("functions/echo.ts", `export default { fetch: async (request: Request) => ${reply} };`);
+  edit("public/app.toml", "spa = true", 'spa = true\nmodule = "../functions/echo.ts"\nroutes = [\n  "/api/*", # "/src/*"\n]');
+  const token = await page.evaluate(async () => (await import("/src/client.ts")).client.auth.caller.session.accessToken);
+  const ask = async () => (await fetch(`${address}/api/echo`, { method: "POST", body: "hi", headers: { authorization: `Bearer ${token}` } })).text();
+  for (let tries = 0, answer; (answer = await ask()) !== "bob@example.com hi"; tries++) {
+    assert.ok(tries < 240, answer);
+    await page.waitForTimeout(500);
+  }
+}
+
 /** Bob signs in on Ann's page without a sign-out. No state of the document may then have her private post. */
 async function switchUsers(page) {
   const signIn = (email) => page.evaluate((request) => globalThis.client.auth.signIn(request), { email, password });
@@ -74,6 +93,7 @@ async function deployUnderAnOpenTab(page) {
   await page.reload();
   await click(page, "Statistics");
   await page.getByText("All posts: 22.").waitFor();
+  await finds(page, "post 2", ["Post 20", "Post 2"]);
 }
 
 withPage(async (ann, refusals) => {
@@ -88,9 +108,14 @@ withPage(async (ann, refusals) => {
   await rename(ann, "Anna");
   await shows(bob, ["Anna Hello <b>all</b>"]);
   await shows(ann, ["Anna Dear diary (only for you)", "Anna Hello <b>all</b>"]);
+  await finds(ann, "E", ["Dear diary", "Hello <b>all</b>"]);
+  await finds(bob, "E", ["Hello <b>all</b>"]);
+  await click(bob, "Statistics");
+  await bob.getByText("Posts: 2. Newest member: Bob.").waitFor();
   await inspect(ann, "react-ann", [390]);
   await switchUsers(ann);
   await editWhileRunning(bob);
+  await addModule(bob);
 
   refusals.push(/ERR_CONNECTION|ERR_EMPTY_RESPONSE|WebSocket|^50[34] /);
   const newest = [];

@@ -13,7 +13,20 @@ const SCRIPTS: [&str; 8] = ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx"
 /// the manifest are left for the node to report.
 pub fn bundle(contents: &mut BTreeMap<PathBuf, Vec<u8>>, sources: &BTreeMap<PathBuf, PathBuf>) -> Result<(), String> {
     let text = contents.get(Path::new(MANIFEST)).cloned().unwrap_or_default();
-    let Ok(mut manifest) = toml::from_slice::<toml::Table>(&wire::text_file::to_utf8(&text)) else { return Ok(()) };
+    let Ok(manifest) = toml::from_slice::<toml::Table>(&wire::text_file::to_utf8(&text)) else { return Ok(()) };
+    if let Some(file) = script_outside(&manifest, sources) {
+        let source = std::fs::read(&file).map_err(|why| format!("module: {}: {why}", file.display()))?;
+        let (name, code) = match crate::bundle::bundle(&file, &source)? {
+            Some(bundle) => (file.with_extension("js"), bundle),
+            None => (file, source),
+        };
+        let mut name = name.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        while contents.contains_key(Path::new(&name)) {
+            name.insert(0, '_');
+        }
+        set_module(contents, manifest, name, code);
+        return Ok(());
+    }
     let Some(module) = find_script(&manifest, sources) else { return Ok(()) };
     let Some(bundle) = crate::bundle::bundle(&sources[&module], &contents[&module])? else { return Ok(()) };
     // The source must not stay, because it would be served if it is in the static folder.
@@ -33,10 +46,25 @@ pub fn bundle(contents: &mut BTreeMap<PathBuf, Vec<u8>>, sources: &BTreeMap<Path
     while contents.contains_key(Path::new(&name)) {
         name += ".js";
     }
-    contents.insert(PathBuf::from(&name), bundle);
+    set_module(contents, manifest, name, bundle);
+    Ok(())
+}
+
+fn set_module(contents: &mut BTreeMap<PathBuf, Vec<u8>>, mut manifest: toml::Table, name: String, code: Vec<u8>) {
+    contents.insert(PathBuf::from(&name), code);
     manifest.insert("module".into(), name.into());
     contents.insert(MANIFEST.into(), manifest.to_string().into_bytes());
-    Ok(())
+}
+
+/// Returns the module's file if it is a script outside the app's folder, such as one beside a build's output.
+fn script_outside(manifest: &toml::Table, sources: &BTreeMap<PathBuf, PathBuf>) -> Option<PathBuf> {
+    let path = relative(manifest.get("module")?.as_str()?);
+    let folder = sources.get(Path::new(MANIFEST))?.parent()?;
+    (path.starts_with("..") && is_script(&path)).then(|| folder.join(path))
+}
+
+fn is_script(path: &Path) -> bool {
+    SCRIPTS.contains(&path.extension().unwrap_or_default().to_string_lossy().to_lowercase().as_str())
 }
 
 /// Returns the module that a node would choose, if it is a script.
@@ -48,8 +76,7 @@ fn find_script(manifest: &toml::Table, sources: &BTreeMap<PathBuf, PathBuf>) -> 
         None => MODULES.into_iter().find(|name| has(name))?,
     };
     let path = relative(name);
-    let is_script = SCRIPTS.contains(&path.extension()?.to_string_lossy().to_lowercase().as_str());
-    (is_script && sources.contains_key(&path)).then_some(path)
+    (is_script(&path) && sources.contains_key(&path)).then_some(path)
 }
 
 fn relative(name: &str) -> PathBuf {

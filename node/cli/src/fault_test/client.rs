@@ -7,6 +7,7 @@ use super::timeline::{self, quote};
 use super::world::World;
 use actors::call::{Answer, Call};
 use actors::router::rules::is_invocation;
+use futures::StreamExt;
 use futures::channel::oneshot;
 use futures::future::{AbortRegistration, Abortable, BoxFuture, Either, select};
 use node_server::accounts::LOCAL;
@@ -36,6 +37,8 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(30);
 const RETRY_TIME: Duration = Duration::from_secs(60);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+/// How often an idle stream checks its user's session.
+const SESSION_TRUSTED: Duration = Duration::from_secs(2);
 /// The id of the publishable token, and of the session of a user who has not signed in with a password.
 const TOKEN: &str = "test";
 const NO_ANSWER: Reason = Reason::unavailable("no_answer");
@@ -133,7 +136,45 @@ impl Client {
 
     pub async fn open(&self, request: Request) -> Result<Pieces> {
         self.world.note(&format!("the test opens {}.{} {}", request.service, request.endpoint, quote(&request.json())));
-        simulated::stream(&self.world.program.catalogue, &self.world, self.admit(request, RequestId::None).await?).await
+        let request = self.admit(request, RequestId::None).await?;
+        if wire::installation::is_name(built_in(&request.service)) {
+            return self.stream_in_session(request).await;
+        }
+        simulated::stream(&self.world.program.catalogue, &self.world, request).await
+    }
+
+    /// Opens a stream that ends with its user's session.
+    pub async fn stream_in_session(&self, request: simulated::Request) -> Result<Pieces> {
+        let user = request.user.clone().filter(EndUser::is_signed_in);
+        let items = simulated::stream(&self.world.program.catalogue, &self.world, request).await?;
+        let Some(user) = user else { return Ok(items) };
+        let next = |(client, user, mut items): (Client, EndUser, Pieces)| async move {
+            loop {
+                let item = client.world.executor.timeout(SESSION_TRUSTED, items.next()).await;
+                client.confirm(&user).await.map_err(|error| error.with_outcome(Outcome::Unknown))?;
+                if let Some(item) = item {
+                    return Ok(item.transpose()?.map(|item| (item, (client, user, items))));
+                }
+            }
+        };
+        Ok(futures::stream::try_unfold((self.clone(), user, items), next).boxed())
+    }
+
+    /// Returns the current details of a user or a visitor. Fails if their session has ended.
+    pub async fn confirm(&self, user: &EndUser) -> Result<EndUser> {
+        let current = match user.session.as_str() {
+            "" => Ok(user.clone()),
+            TOKEN => self.user(&user.id).await,
+            _ => self.authenticate(AuthenticateRequest::default().known(Some(user.clone()))).await,
+        };
+        Ok(current.map_err(|error| if error.code < 500 { unauthorized() } else { error })?.ip(user.ip.clone()))
+    }
+
+    async fn authenticate(&self, request: AuthenticateRequest) -> Result<EndUser> {
+        match self.inside(LOCAL, Endpoint::of::<AuthenticateRequest>(), encode(&request)?).await? {
+            Answer::Reply(reply) | Answer::Stale(reply) => decode(&reply),
+            Answer::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
+        }
     }
 
     /// Calls an endpoint such as `user.Read` as the owner, without retries or a line in the timeline.
@@ -155,13 +196,7 @@ impl Client {
             Identity { user: Some(id), .. } => Some(self.user(&id).await?),
             Identity { token: Some(token), .. } => {
                 let (_, credential) = parse_access_token(&token).ok_or_else(unauthorized)?;
-                let asked = encode(&AuthenticateRequest::default().credential(credential.into()))?;
-                match self.inside(LOCAL, Endpoint::of::<AuthenticateRequest>(), asked).await? {
-                    Answer::Reply(reply) | Answer::Stale(reply) => Some(decode(&reply)?),
-                    Answer::Items(_) => {
-                        return Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"));
-                    }
-                }
+                Some(self.authenticate(AuthenticateRequest::default().credential(credential.into())).await?)
             }
             Identity { anonymous, .. } => anonymous.then(|| EndUser::default().token(TOKEN.into())),
         };

@@ -4,6 +4,7 @@
 //! has a quorum.
 
 use super::chance::Fault;
+use super::client::Client;
 use super::executor::lock;
 use super::timeline::{self, quote};
 use super::world::World;
@@ -14,7 +15,7 @@ use node_server::ingress::{check_for_code, simulated};
 use rand::Rng;
 use sdk::fetch::{FetchOptions, Streamed};
 use sdk::screen::Sender;
-use sdk::{Fetch, Result};
+use sdk::{EndUser, Fetch, Result};
 use service_support_guest::engine::SharedEngine;
 use service_support_guest::gateway::{Gateway, GuestCall, Pieces, SharedGateway};
 use std::sync::Arc;
@@ -69,6 +70,51 @@ impl World {
         Err(error.with_outcome(Outcome::Unknown))
     }
 
+    fn send_call(
+        &self,
+        user: Option<Arc<EndUser>>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
+        let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
+        let prefix = self.prefix(&call.account);
+        let line = format!("  {prefix}{} calls {name} {}", call.guest, quote(&call.json));
+        let writes = self.writes(&call.service, &call.endpoint);
+        if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
+            // The name of a package's `main` is followed by that of the endpoint.
+            self.may_redeploy(&format!("{prefix}{service}"), guest.split('/').next().unwrap_or(guest));
+        }
+        let request = self.request_of(sender, call);
+        Box::pin(async move {
+            let mut ignored = vec![];
+            // The node itself makes this call for each environment variable that names a secret, so it gets no faults
+            // and no line in the timeline.
+            if name == "secret.Get" && user.is_none() {
+                let reply = simulated::call_and_report(&world.program.catalogue, &world, request, &mut ignored).await;
+                return (reply, ignored);
+            }
+            world.travel(|| format!("a call of {name}")).await;
+            let reply = match world.for_user(user, request).await {
+                Ok(request) => world.call_unless_down(request, writes, &mut ignored).await,
+                Err(error) => Err(error),
+            };
+            let remark = if ignored.is_empty() { String::new() } else { format!(" (ignored: {})", ignored.join(", ")) };
+            world.note(&format!("{line}{remark} -> {}", timeline::result(&reply)));
+            // Inject a crash only after a write, because a crash after a read is no different from one before it.
+            if writes {
+                world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
+            }
+            world.hop().await;
+            (reply, ignored)
+        })
+    }
+
+    /// Gives a call of `asUser` the current details of its user.
+    async fn for_user(&self, user: Option<Arc<EndUser>>, request: simulated::Request) -> Result<simulated::Request> {
+        let Some(user) = user else { return Ok(request) };
+        Ok(simulated::Request { user: Some(Client::owner(self).confirm(&user).await?), ..request })
+    }
+
     fn request_of(&self, sender: Sender, call: GuestCall) -> simulated::Request {
         let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, .. } = call;
         let (request_id, now) = (simulated::guest_request_id(&request_id), self.instant());
@@ -97,34 +143,16 @@ impl Gateway for World {
     }
 
     fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
-        let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
-        let prefix = self.prefix(&call.account);
-        let line = format!("  {prefix}{} calls {name} {}", call.guest, quote(&call.json));
-        let writes = self.writes(&call.service, &call.endpoint);
-        if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
-            // The name of a package's `main` is followed by that of the endpoint.
-            self.may_redeploy(&format!("{prefix}{service}"), guest.split('/').next().unwrap_or(guest));
-        }
-        let request = self.request_of(sender, call);
-        Box::pin(async move {
-            let mut ignored = vec![];
-            // The node itself makes this call for each environment variable that names a secret, so it gets no faults
-            // and no line in the timeline.
-            if name == "secret.Get" {
-                let reply = simulated::call_and_report(&world.program.catalogue, &world, request, &mut ignored).await;
-                return (reply, ignored);
-            }
-            world.travel(|| format!("a call of {name}")).await;
-            let reply = world.call_unless_down(request, writes, &mut ignored).await;
-            let remark = if ignored.is_empty() { String::new() } else { format!(" (ignored: {})", ignored.join(", ")) };
-            world.note(&format!("{line}{remark} -> {}", timeline::result(&reply)));
-            // Inject a crash only after a write, because a crash after a read is no different from one before it.
-            if writes {
-                world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
-            }
-            world.hop().await;
-            (reply, ignored)
-        })
+        self.send_call(None, sender, call)
+    }
+
+    fn call_for(
+        &self,
+        user: Arc<EndUser>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
+        self.send_call(Some(user), sender, call)
     }
 
     fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
@@ -138,6 +166,13 @@ impl Gateway for World {
     fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
         let (world, request) = (self.clone(), self.request_of(sender, call));
         Box::pin(async move { simulated::stream(&world.program.catalogue, &world, request).await })
+    }
+
+    fn stream_for(&self, user: Arc<EndUser>, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
+        let (world, request) = (self.clone(), self.request_of(sender, call));
+        Box::pin(
+            async move { Client::owner(&world).stream_in_session(world.for_user(Some(user), request).await?).await },
+        )
     }
 
     fn upload(

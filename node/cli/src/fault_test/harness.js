@@ -57,7 +57,7 @@ class Run {
   /** @param {Host} host @param {string[]} streams The endpoints that are streams, such as `db.Watch`. */
   constructor(host, streams) {
     this.host = host;
-    this.streams = streams;
+    this.streams = streams.map((name) => name.toLowerCase());
   }
 
   /** @param {Fields | undefined} as @param {string} service @param {string} endpoint @param {Fields} body @param {Fields} options */
@@ -66,7 +66,7 @@ class Run {
     const { stack } = new Error();
     const [option] = Object.keys(others);
     if (option) throw new TypeError(`${option}: a call in a test has no such option`);
-    const isStream = this.streams.includes(`${service.split(".").pop()}.${endpoint}`);
+    const isStream = this.streams.includes(`${service.split(".").pop()}.${endpoint}`.toLowerCase());
     if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {

@@ -55,6 +55,16 @@ impl World {
         self.installation(account).ok().flatten().map(|installed| format!("{}.", installed.name)).unwrap_or_default()
     }
 
+    /// Returns the endpoints with `stream`, such as `desk-api.Ask`.
+    pub fn declared_streams(&self) -> Vec<String> {
+        let mut names = vec![];
+        for installed in self.installations().iter() {
+            let streams = installed.interface.endpoints.iter().filter(|(_, declared)| declared.stream);
+            names.extend(streams.map(|(name, _)| format!("{}.{name}", installed.name)));
+        }
+        names
+    }
+
     /// Returns the prefixes of the host and of all installations.
     pub fn prefixes(&self) -> Vec<String> {
         let installations = self.installations();

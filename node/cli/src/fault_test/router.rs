@@ -193,8 +193,9 @@ impl World {
         let (errors, executor) = (sink.again(), self.executor.clone());
         let running = run(self.cx(&unbounded), unbounded.body.clone(), sink);
         let is_invocation = rules::is_invocation(&unbounded.endpoint);
-        let (role, label) =
-            if is_invocation { (Role::OnNode, executor.label()) } else { (Role::Background, "".into()) };
+        // A test must be able to settle while the stream of an endpoint is open.
+        let is_visit = is_invocation && !unbounded.endpoint.has(wire::endpoint::property::Property::RunsPackage);
+        let (role, label) = if is_visit { (Role::OnNode, executor.label()) } else { (Role::Background, "".into()) };
         drop(self.executor.spawn(role, &label, async move {
             let result = match select(running, pin!(errors.closed())).await {
                 Either::Left((result, _)) => result,

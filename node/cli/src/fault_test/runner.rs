@@ -175,6 +175,7 @@ impl Runner {
         let run = |seed, calm: &Points| {
             let client = self.start(snapshot.clone(), Chance::new(seed, calm));
             client.world.chance().is_strict = self.is_strict;
+            let streams = [streams.clone(), client.world.declared_streams()].concat();
             let input = json!({ "test": name, "seed": seed, "strict": self.is_strict, "streams": streams });
             self.run(&client, script, input, self.timeout).map(|result| (client.world, result))
         };

@@ -16,11 +16,12 @@ macro_rules! react_files {
 const REACT: &[(&str, &str)] = react_files![
     ".gitignore",
     "commons.toml",
-    "functions/stats.ts",
+    "functions/api.ts",
     "index.html",
     "package.json",
     "public/app.toml",
     "src/App.tsx",
+    "src/Find.tsx",
     "src/Form.tsx",
     "src/Member.tsx",
     "src/Posts.tsx",
@@ -111,8 +112,9 @@ pub fn files(folder: &str, template: Template, edition: Edition) -> Files {
     let words = folder.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("-").to_lowercase();
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
+    let api = format!("{}-api", name[..name.len().min(NAME_CHARS.end() - "-api".len())].trim_end_matches('-'));
     let fill = |text: &str| {
-        let text = text.replace("DEFAULTS\n\n", &defaults(template, edition));
+        let text = text.replace("DEFAULTS\n\n", &defaults(template, edition)).replace("API_NAME", &api);
         text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"))
     };
     let files = match template {

@@ -5,7 +5,7 @@ use super::api::{STORAGE_QUOTA, Token};
 use super::caller::{Caller, Guest, Proof, ROOT};
 use super::end_users::UserProof;
 use super::end_users::limits::Limits;
-use super::end_users::sessions::Sessions;
+use super::end_users::sessions::{Session, Sessions};
 use super::installations::{Installations, Installed, Route};
 use super::meter::Meter;
 use super::refusals::unauthorized;
@@ -17,6 +17,7 @@ use crate::log_throttle::LogThrottle;
 use crate::status::Status;
 use actors::call::Dispatch;
 use ipnet::IpNet;
+use sdk::EndUser;
 use sdk::runtime::OnceEffects;
 use sdk::settings::Settings;
 use service_support_guest::gateway::{GuestCall, Invoker};
@@ -24,6 +25,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
+use wire::error::reasons::UPGRADE_PENDING;
 use wire::{Error, Format, installation};
 
 /// How often an account can be deleted and restored before its first public links stop working.
@@ -167,7 +169,7 @@ impl Access {
         let token = snapshot.token(&digest).ok_or_else(unauthorized)?.clone();
         if secret::is_publishable(key) {
             let user = UserProof { token, digest: Some(digest), session: None, limits: self.user_limits.clone() };
-            return Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user) }));
+            return Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user), guest: None }));
         }
         Ok(Caller::new(Proof::Token { tenant, digest, token }))
     }
@@ -179,8 +181,17 @@ impl Access {
         }
         let tenant = self.tenant(account).await?;
         let session = self.sessions.find(&tenant, credential, digest).await?;
-        let user = session.user();
-        let id = &user.token;
+        let user = self.user_proof(&tenant, &session.user().token, Some(session)).await?;
+        Ok(Caller::new(Proof::EndUser { tenant, user, guest: None }))
+    }
+
+    /// Fails with 401 unless the token with this id is valid.
+    async fn user_proof(
+        &self,
+        tenant: &Arc<Tenant>,
+        id: &str,
+        session: Option<Arc<Session>>,
+    ) -> Result<Arc<UserProof>, Error> {
         let (token, digest) = if id == ROOT {
             (Arc::new(Token { id: ROOT.into(), scopes: vec![scope::ANY.into()], ..Token::default() }), None)
         } else {
@@ -191,8 +202,40 @@ impl Access {
             let digest = snapshot.digest_of(id).ok_or_else(unauthorized)?;
             (snapshot.token(&digest).ok_or_else(unauthorized)?.clone(), Some(digest))
         };
-        let user = UserProof { token, digest, session: Some(session), limits: self.user_limits.clone() };
-        Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user) }))
+        Ok(Arc::new(UserProof { token, digest, session, limits: self.user_limits.clone() }))
+    }
+
+    /// Returns the caller for a call that the handler of an endpoint makes as its user.
+    pub(crate) async fn guest_for(&self, user: &Arc<EndUser>, call: &GuestCall) -> Result<Caller, Error> {
+        if !self.can_look_up_sessions() {
+            return Err(UPGRADE_PENDING.refuse("asUser works once every node has been upgraded"));
+        }
+        let mut caller = self.guest(call).await?;
+        let Proof::Guest { tenant, guest } = caller.0 else { unreachable!("the caller is a guest") };
+        let session = user.is_signed_in().then(|| self.sessions.of_user(&tenant, user));
+        if let Some(session) = &session {
+            session.confirm(&tenant).await?;
+        }
+        let proof = self.user_proof(&tenant, &user.token, session).await?;
+        caller.0 = Proof::EndUser { tenant, user: proof, guest: Some(guest) };
+        Ok(caller.with_address(user.ip.parse().ok()))
+    }
+
+    /// Checks a user's access token, and lets their call of a declared endpoint go on for as long as their session does.
+    pub(crate) async fn outlast_access_token(&self, caller: &mut Caller) -> Result<(), Error> {
+        if let Proof::EndUser { tenant, user, guest: None } = &mut caller.0
+            && let Some(token) = user.session.as_ref().filter(|_| self.can_look_up_sessions())
+        {
+            token.confirm(tenant).await?;
+            let session = self.sessions.behind(tenant, token);
+            Arc::make_mut(user).session = Some(session);
+        }
+        Ok(())
+    }
+
+    fn can_look_up_sessions(&self) -> bool {
+        // Gate: lookups of sessions without an access token.
+        self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V7))
     }
 
     /// Returns an anonymous caller for a public route of `account`. Its calls count against that account's quotas.

@@ -16,6 +16,7 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Instant;
+use wire::endpoint::property::Property;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
 
@@ -55,6 +56,8 @@ pub(super) enum Proof {
     EndUser {
         tenant: Arc<Tenant>,
         user: Arc<UserProof>,
+        /// The code that makes the call through `asUser`. Its scopes and quotas apply in place of the user's.
+        guest: Option<Arc<Guest>>,
     },
 }
 
@@ -136,6 +139,12 @@ impl Caller {
         matches!(self.0, Proof::EndUser { .. })
     }
 
+    /// Returns whether an end user has chosen the call's request id. Code derives its ids from one that is already
+    /// separate for each user.
+    pub(crate) fn has_id_of_end_user(&self) -> bool {
+        self.is_end_user() && !self.is_guest()
+    }
+
     /// Returns the caller's identity in the form that is passed to a service's functions for end users.
     pub(crate) fn end_user(&self) -> Arc<EndUser> {
         match &self.0 {
@@ -148,7 +157,7 @@ impl Caller {
     /// Returns the nesting depth of this caller's calls, which is the number of function invocations that are waiting
     /// for them.
     pub(super) fn depth(&self) -> u32 {
-        if let Proof::Guest { guest, .. } = &self.0 { guest.depth } else { 0 }
+        self.guest().map_or(0, |guest| guest.depth)
     }
 
     /// Returns whether the caller's token or edition asks for strict mode.
@@ -166,7 +175,9 @@ impl Caller {
             Proof::Root { .. } => (ROOT, vec![scope::ADMIN.into()], None),
             Proof::Token { token, .. } => (token.id.as_str(), token.scopes.clone(), token.expires),
             Proof::Anonymous { .. } => ("public", Vec::new(), None),
-            Proof::Guest { guest, .. } => (guest.name.as_str(), guest.scopes.clone(), None),
+            Proof::Guest { guest, .. } | Proof::EndUser { guest: Some(guest), .. } => {
+                (guest.name.as_str(), guest.scopes.clone(), None)
+            }
             Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes().into_owned(), user.token.expires),
         };
         Actor { account: self.host().to_string(), token: token.into(), scopes, expires }
@@ -178,7 +189,7 @@ impl Caller {
             Proof::Root { .. } => ROOT,
             Proof::Token { token, .. } => &token.id,
             Proof::Anonymous { .. } => "public",
-            Proof::Guest { guest, .. } => &guest.name,
+            Proof::Guest { guest, .. } | Proof::EndUser { guest: Some(guest), .. } => &guest.name,
             Proof::EndUser { user, .. } => &user.token.id,
         };
         (token, self.session().map(Session::user))
@@ -186,7 +197,14 @@ impl Caller {
 
     /// Returns whether the caller is deployed code.
     pub(crate) fn is_guest(&self) -> bool {
-        matches!(self.0, Proof::Guest { .. })
+        self.guest().is_some()
+    }
+
+    fn guest(&self) -> Option<&Guest> {
+        match &self.0 {
+            Proof::Guest { guest, .. } | Proof::EndUser { guest: Some(guest), .. } => Some(guest),
+            _ => None,
+        }
     }
 
     /// Fails with 403 unless the caller's scopes allow the endpoint.
@@ -205,7 +223,7 @@ impl Caller {
             Proof::Root { .. } => OF_ROOT.as_slice(),
             Proof::Token { token, .. } => token.scopes.as_slice(),
             Proof::Anonymous { .. } => OF_VISITORS.as_slice(),
-            Proof::Guest { guest, .. } => guest.scopes.as_slice(),
+            Proof::Guest { guest, .. } | Proof::EndUser { guest: Some(guest), .. } => guest.scopes.as_slice(),
             Proof::EndUser { user, .. } => return user.scopes(),
         })
     }
@@ -247,7 +265,10 @@ impl Caller {
 
     async fn take_share(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Share, Error> {
         let mut open = None;
-        if let Proof::EndUser { user, .. } = &self.0 {
+        // An endpoint counts as one call, however many its code makes. It gives nobody more tries at a password.
+        if let Proof::EndUser { user, guest, .. } = &self.0
+            && (guest.is_none() || call.endpoint.has(Property::SignsIn) && !call.endpoint.reads)
+        {
             open = Some(user.limits.admit(&tenant.name, (&user.user().id, self.1), &call.endpoint, Instant::now())?);
         }
         if let Some(session) = self.session() {
@@ -261,7 +282,7 @@ impl Caller {
             // Calls that wait for a worker may have used up the quotas of tokens.
             Proof::Token { .. } if self.2.code().is_some() => &tenant.guests,
             Proof::Token { .. } => &tenant.own,
-            Proof::Guest { .. } => &tenant.guests,
+            Proof::Guest { .. } | Proof::EndUser { guest: Some(_), .. } => &tenant.guests,
             Proof::EndUser { .. } => &tenant.end_users,
             Proof::Root { .. } | Proof::Anonymous { .. } => &tenant.visitors,
         };

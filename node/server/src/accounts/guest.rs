@@ -14,7 +14,7 @@ use wire::{Endpoint, Error, Format, Kind};
 /// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
 /// route builds its context. So is a program's own service, whose field `context` belongs to its callers.
 pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
-    endpoint.kind == Kind::Handler
+    (endpoint.kind == Kind::Handler || endpoint.has(Property::RunsPackage))
         && endpoint.name != "Serve"
         && endpoint.has(Property::BuiltIn)
         && !workers::is_about_workers(endpoint)

@@ -138,7 +138,7 @@ async fn to_registry(
 
 /// Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
 fn separate_request_id(caller: &Caller, call: Call) -> Result<Call, Error> {
-    if !caller.is_end_user() {
+    if !caller.has_id_of_end_user() {
         return Ok(call);
     }
     if is_guessable_sign_in(&call) && !caller.end_user().is_signed_in() {

@@ -24,7 +24,7 @@ pub fn installation(name: &str, interface: &Interface) -> Described {
     }
 }
 
-/// Describes one endpoint. It is shown as a query if it only reads, and otherwise as a handler.
+/// Describes one endpoint. Unless it is a stream, it is shown as a query if it only reads, and otherwise as a handler.
 pub fn endpoint(name: &str, declared: &Declaration) -> DescribedEndpoint {
     let (request, response) = (object(&declared.request), object(&declared.response));
     let audience = match (declared.visitors, declared.end_users) {
@@ -40,7 +40,11 @@ pub fn endpoint(name: &str, declared: &Declaration) -> DescribedEndpoint {
         summary: declared.summary.clone(),
         doc: format!("{}\n\n{audience}", description(&request)).trim().into(),
         reply: description(&response),
-        kind: if declared.reads { Kind::Query } else { Kind::Handler },
+        kind: match (declared.stream, declared.reads) {
+            (true, _) => Kind::Stream,
+            (false, true) => Kind::Query,
+            (false, false) => Kind::Handler,
+        },
         key: String::new(),
         sensitive: false,
         body_bytes_max: BODY_BYTES_MAX,

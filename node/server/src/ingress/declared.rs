@@ -4,20 +4,24 @@
 
 use super::{ResolvedEndpoint, json};
 use crate::accounts::callable;
-use crate::accounts::installations::Installed;
+use crate::accounts::installations::{Installed, runs_main};
 use crate::described;
 use crate::suggest::did_you_mean;
 use bytes::Bytes;
 use sdk::EndUser;
 use serde_json::{Map, Value};
-use service_package::{CallReadOnlyRequest, CallRequest, CallResponse, Declaration};
+use service_package::{
+    CallReadOnlyRequest, CallRequest, CallResponse, CallStreamReadOnlyRequest, CallStreamRequest, Declaration,
+};
 use service_support_guest::http::BODY_BYTES_MAX;
 use std::sync::{Arc, LazyLock};
 use wire::coerce::Coercer;
 use wire::endpoint::{TextCodec, decode, encode};
 use wire::error::reasons;
 use wire::unknown::Strictness;
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, Kind, Reason};
+
+const IS_STREAM: Reason = Reason::bad_request("is_stream");
 
 /// One endpoint of an installation, as one caller calls it.
 pub(crate) struct Declared {
@@ -28,22 +32,40 @@ pub(crate) struct Declared {
 }
 
 /// Returns the built-in handler. Its reply is shown as the JSON that it carries.
-pub(super) fn handler(reads: bool) -> Endpoint {
-    static HANDLERS: LazyLock<[Endpoint; 2]> = LazyLock::new(|| {
-        [Endpoint::of::<CallRequest>(), Endpoint::of::<CallReadOnlyRequest>()].map(|mut endpoint| {
+pub(super) fn handler(declaration: &Declaration) -> Endpoint {
+    static HANDLERS: LazyLock<[Endpoint; 4]> = LazyLock::new(|| {
+        [
+            Endpoint::of::<CallRequest>(),
+            Endpoint::of::<CallReadOnlyRequest>(),
+            Endpoint::of::<CallStreamRequest>(),
+            Endpoint::of::<CallStreamReadOnlyRequest>(),
+        ]
+        .map(|mut endpoint| {
             endpoint.text =
                 TextCodec { request: |_| None, reply: |reply| Some(decode::<CallResponse>(reply).ok()?.json) };
             endpoint.response_to_json = |reply| json::parse(&decode::<CallResponse>(reply)?.json);
             callable(endpoint)
         })
     });
-    HANDLERS[usize::from(reads)].clone()
+    HANDLERS[2 * usize::from(declaration.stream) + usize::from(declaration.reads)].clone()
+}
+
+/// Returns whether this is the handler of the endpoints with `stream`.
+pub(super) fn is_stream(endpoint: &Endpoint) -> bool {
+    endpoint.kind == Kind::Stream && runs_main(endpoint)
+}
+
+/// Returns the error for a caller who expects one reply from such an endpoint, or expects that a retry is harmless.
+pub(super) fn refuse_as_stream() -> Error {
+    IS_STREAM.refuse(
+        "this endpoint is a stream, which runs each time it is opened: open it as a stream, without a request id",
+    )
 }
 
 /// Returns the handler under the id that its errors get.
-pub(super) fn resolved(id: String, reads: bool) -> Arc<ResolvedEndpoint> {
+pub(super) fn resolved(id: String, declaration: &Declaration) -> Arc<ResolvedEndpoint> {
     let (request, response) = (Coercer::of(&Value::Null), Coercer::of(&Value::Null));
-    Arc::new(ResolvedEndpoint { endpoint: handler(reads), id, request, response, schema: 0 })
+    Arc::new(ResolvedEndpoint { endpoint: handler(declaration), id, request, response, schema: 0 })
 }
 
 impl Declared {
@@ -52,7 +74,7 @@ impl Declared {
     }
 
     pub(super) fn resolved(&self) -> Arc<ResolvedEndpoint> {
-        resolved(format!("{}.{}", self.installed.name, self.name).to_ascii_lowercase(), self.declaration().reads)
+        resolved(format!("{}.{}", self.installed.name, self.name).to_ascii_lowercase(), self.declaration())
     }
 
     /// Encodes the handler's request.
@@ -65,10 +87,13 @@ impl Declared {
         let call = call.declaration(self.installed.declarations[&self.name].clone());
         let call = call.worker_seconds(self.installed.interface.worker_seconds());
         let call = if self.installed.is_project { call.project(self.installed.name.clone()) } else { call };
-        match self.declaration().reads {
-            true => encode(&CallReadOnlyRequest::default().call(call)).map(Bytes::from),
-            false => encode(&call).map(Bytes::from),
-        }
+        let encoded = match (self.declaration().stream, self.declaration().reads) {
+            (false, false) => encode(&call),
+            (false, true) => encode(&CallReadOnlyRequest::default().call(call)),
+            (true, false) => encode(&CallStreamRequest::default().call(call)),
+            (true, true) => encode(&CallStreamReadOnlyRequest::default().call(call)),
+        };
+        encoded.map(Bytes::from)
     }
 
     /// Returns the fields that the schema neither names nor provides for, or refuses them in strict mode. The handler

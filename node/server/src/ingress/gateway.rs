@@ -2,7 +2,7 @@
 //! checked against the code's scopes.
 
 use super::screening::EmptyFields;
-use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, json, scopes};
+use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, declared, json, scopes};
 use crate::accounts::Caller;
 use crate::deadline::{time_for, time_for_call};
 use crate::request::IngressRequest;
@@ -11,6 +11,7 @@ use actors::call_id::{CallId, Origin};
 use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
+use sdk::EndUser;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
 use sdk::screen::Sender;
 use service_support_guest::gateway::{FOR_VISITOR, Gateway, GuestCall, Invoker, Pieces, SharedGateway};
@@ -36,6 +37,50 @@ impl IngressGateway {
     fn ingress(&self) -> Result<Arc<IngressState>, Error> {
         self.ingress.upgrade().ok_or_else(|| reasons::STOPPING.refuse("the node is stopping"))
     }
+
+    fn send(
+        &self,
+        user: Option<Arc<EndUser>>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        let ingress = self.ingress();
+        Box::pin(async move {
+            let mut ignored = vec![];
+            let entered = match ingress {
+                Ok(ingress) => enter(&ingress, user, sender, call, false, &mut ignored).await,
+                Err(error) => Err(error),
+            };
+            let reply = entered.and_then(|entered| match entered {
+                (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => resolved.printed(&reply),
+                (_, IngressResponse::Items(_)) => {
+                    Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
+                }
+            });
+            (reply, ignored)
+        })
+    }
+
+    fn open(
+        &self,
+        user: Option<Arc<EndUser>>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, Result<Pieces, Error>> {
+        let ingress = self.ingress();
+        Box::pin(async move {
+            let (ingress, of_package) = (ingress?, wire::installation::split(&call.account).map(|_| call.clone()));
+            let (resolved, IngressResponse::Items(items)) =
+                enter(&ingress, user, sender, call, true, &mut vec![]).await?
+            else {
+                return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
+            };
+            Ok(match of_package {
+                Some(call) => while_authorized(ingress, call, as_json(resolved, items)),
+                None => as_json(resolved, items),
+            })
+        })
+    }
 }
 
 impl Gateway for IngressGateway {
@@ -57,21 +102,16 @@ impl Gateway for IngressGateway {
     }
 
     fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        let ingress = self.ingress();
-        Box::pin(async move {
-            let mut ignored = vec![];
-            let entered = match ingress {
-                Ok(ingress) => enter(&ingress, sender, call, false, &mut ignored).await,
-                Err(error) => Err(error),
-            };
-            let reply = entered.and_then(|entered| match entered {
-                (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => resolved.printed(&reply),
-                (_, IngressResponse::Items(_)) => {
-                    Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
-                }
-            });
-            (reply, ignored)
-        })
+        self.send(None, sender, call)
+    }
+
+    fn call_for(
+        &self,
+        user: Arc<EndUser>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        self.send(Some(user), sender, call)
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
@@ -79,18 +119,16 @@ impl Gateway for IngressGateway {
     }
 
     fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
-        let ingress = self.ingress();
-        Box::pin(async move {
-            let (ingress, of_package) = (ingress?, wire::installation::split(&call.account).map(|_| call.clone()));
-            let (resolved, IngressResponse::Items(items)) = enter(&ingress, sender, call, true, &mut vec![]).await?
-            else {
-                return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
-            };
-            Ok(match of_package {
-                Some(call) => while_authorized(ingress, call, as_json(resolved, items)),
-                None => as_json(resolved, items),
-            })
-        })
+        self.open(None, sender, call)
+    }
+
+    fn stream_for(
+        &self,
+        user: Arc<EndUser>,
+        sender: Sender,
+        call: GuestCall,
+    ) -> BoxFuture<'static, Result<Pieces, Error>> {
+        self.open(Some(user), sender, call)
     }
 
     fn upload(
@@ -190,14 +228,25 @@ async fn ran_on_another_entity(ingress: &IngressState, call: GuestCall) -> Resul
     Ok(!done.is_empty() && done.iter().all(|done| done.entity != entity))
 }
 
-async fn authorize(ingress: &IngressState, call: &GuestCall) -> Result<(Caller, Arc<Operation>), Error> {
-    let caller = ingress.access.guest(call).await?;
+async fn authorize(
+    ingress: &IngressState,
+    user: Option<Arc<EndUser>>,
+    call: &GuestCall,
+) -> Result<(Caller, Arc<Operation>), Error> {
+    let caller = match &user {
+        Some(user) => Box::pin(ingress.access.guest_for(user, call)).await?,
+        None => ingress.access.guest(call).await?,
+    };
     let (caller, operation) = match ingress.catalogue.address(&call.service, &call.endpoint) {
         Some(address) => Box::pin(ingress.resolve(&caller, address)).await?,
         None => (caller, ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?).clone()),
     };
     let found = operation.released();
-    caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
+    let allowed = match user {
+        Some(_) => ingress.authorize(&caller, &found.endpoint).and(caller.route().may_act_for_user(&found.endpoint)),
+        None => caller.may(&found.endpoint),
+    };
+    allowed.inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
     Ok((caller, operation))
 }
 
@@ -206,21 +255,25 @@ fn while_authorized(ingress: Arc<IngressState>, call: GuestCall, items: Pieces) 
     let call = Arc::new(call);
     Box::pin(items.and_then(move |item| {
         let (ingress, call) = (ingress.clone(), call.clone());
-        async move { authorize(&ingress, &call).await.map(|_| item) }
+        async move { authorize(&ingress, None, &call).await.map(|_| item) }
     }))
 }
 
 async fn enter(
     ingress: &IngressState,
+    user: Option<Arc<EndUser>>,
     sender: Sender,
     call: GuestCall,
     is_stream: bool,
     ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let arrived = Instant::now();
-    let (caller, operation) = authorize(ingress, &call).await?;
+    let (caller, operation) = authorize(ingress, user, &call).await?;
     let mut caller = caller.with_sender(sender);
     let found = operation.released();
+    if !is_stream && declared::is_stream(&found.endpoint) {
+        return Err(declared::refuse_as_stream().at(&found.id));
+    }
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
             true => "this endpoint is not a stream: use commons.call",
@@ -255,7 +308,9 @@ async fn enter(
 fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, Items, u64)| async move {
         items.taker().took(taken);
-        let Some(item) = items.recv().await.transpose()? else { return Ok(None) };
+        let item = items.recv().await.transpose();
+        let for_guest = |error| super::failed_at::for_guest(error, items.failed_at(), resolved.endpoint.since);
+        let Some(item) = item.map_err(for_guest)? else { return Ok(None) };
         Ok(Some((resolved.printed(&item)?.into_bytes(), (resolved, items, 1))))
     };
     Box::pin(futures::stream::try_unfold((resolved, items, 0), next))

@@ -51,7 +51,7 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::ids::{ClusterId, NodeId};
-use wire::rpc::REQUEST_ID_BYTES_MAX;
+use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Reason};
 
 /// The size limit of a request as text, unless its endpoint allows more. JSON is larger than the binary encoding of the
@@ -103,7 +103,8 @@ pub struct Items {
     caller: Caller,
     user: Option<Box<StreamUser>>,
     session: Box<end_users::sessions::SessionWatch>,
-    endpoint: Endpoint,
+    resolved: Arc<ResolvedEndpoint>,
+    failed_at: Box<FailedAt>,
     _held: Box<(Permit, Option<Share>)>,
 }
 
@@ -112,7 +113,19 @@ impl Items {
     /// method is cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
         let item = self.recv_while_trusted().await?;
-        Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
+        Some(item.map_err(|error| self.end_with(error)))
+    }
+
+    fn end_with(&mut self, mut error: Error) -> Error {
+        if declared::is_stream(&self.resolved.endpoint) {
+            (error, *self.failed_at) = FailedAt::detach(error);
+        }
+        self.resolved.ending(error)
+    }
+
+    /// Returns what a handler has attached to the refusal that ended the stream.
+    fn failed_at(&self) -> FailedAt {
+        FailedAt::clone(&self.failed_at)
     }
 
     async fn recv_while_trusted(&mut self) -> Option<Result<Bytes, Error>> {
@@ -141,7 +154,7 @@ impl Items {
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
         let item =
             self.caller.check_now().ok().filter(|()| !self.has_user_changed()).and_then(|()| self.items.ready())?;
-        Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
+        Some(item.map_err(|error| self.end_with(error)))
     }
 
     /// Returns a handle for reporting how many items the reader has taken.
@@ -188,6 +201,9 @@ impl IngressState {
         let counted = if charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { mut caller, request_id, deadline, trace, body, stale_ok } = call;
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
+            if request_id != RequestId::None && declared::is_stream(&resolved.endpoint) {
+                return Err(declared::refuse_as_stream());
+            }
             let key = self.check(&resolved.endpoint, &body, active)?;
             Ok((user_entry.cloned(), key, self.gate.enter(counted, body.len())?))
         });
@@ -247,7 +263,8 @@ impl IngressState {
                         caller,
                         user,
                         session: Box::default(),
-                        endpoint: resolved.endpoint.clone(),
+                        resolved: resolved.clone(),
+                        failed_at: Box::default(),
                         _held: Box::new((permit, share)),
                     })
                 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
-use wire::{Endpoint, Error, Format};
+use wire::{Endpoint, Error, Format, Outcome};
 
 /// One endpoint, ready to be called.
 pub struct ResolvedEndpoint {
@@ -43,6 +43,15 @@ impl ResolvedEndpoint {
         }
     }
 
+    /// Completes the error that ends a stream of this endpoint. The handler of a declared stream has run by then.
+    pub(super) fn ending(&self, error: Error) -> Error {
+        if !crate::accounts::installations::runs_main(&self.endpoint) {
+            return crate::accounts::end_users::with_public_id(error, &self.endpoint);
+        }
+        let outcome = if error.outcome == Outcome::NotRun { Outcome::Unknown } else { error.outcome };
+        self.identify(error.with_outcome(outcome))
+    }
+
     /// Returns the text of [`ResolvedEndpoint::shown`].
     pub(crate) fn printed(&self, reply: &[u8]) -> Result<String, Error> {
         (self.endpoint.text.reply)(reply).map_or_else(|| Ok(super::json::print(&self.shown(reply)?)), Ok)
@@ -53,7 +62,7 @@ impl ResolvedEndpoint {
         let strict = (self.endpoint.response_to_json)(reply).map_err(|error| {
             // The service ran, but its reply does not match its declared type.
             let detail = format!("the reply cannot be read: {}", error.detail);
-            reasons::PANICKED.refuse(detail).with_outcome(wire::Outcome::Ran).at(&self.id)
+            reasons::PANICKED.refuse(detail).with_outcome(Outcome::Ran).at(&self.id)
         })?;
         Ok(self.response.render(strict))
     }

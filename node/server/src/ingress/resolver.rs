@@ -65,7 +65,7 @@ impl Catalogue {
     #[doc(hidden)]
     pub fn endpoint(&self, service: &str, endpoint: &str) -> Option<Endpoint> {
         match self.address(service, endpoint) {
-            Some(Address { service: None, .. }) => Some(super::declared::handler(false)),
+            Some(Address { service: None, .. }) => Some(super::declared::handler(&Default::default())),
             _ => Some(self.built_in(service, endpoint)?.endpoint.clone()),
         }
     }
@@ -198,6 +198,10 @@ impl IngressState {
                 self.calls.refused_by_name(caller, name, address.endpoint, error);
             }
         })?;
-        Ok((caller.clone().with_route(route), operation))
+        let mut caller = caller.clone().with_route(route);
+        if operation.declared().is_some() {
+            self.access.outlast_access_token(&mut caller).await?;
+        }
+        Ok((caller, operation))
     }
 }

@@ -74,7 +74,8 @@ impl<'a> Screening<'a> {
 
     async fn has_succeeded(&self, caller: &Caller, call: &Call) -> Result<bool, Error> {
         let RequestId::Caller(text) = &call.request_id else { return Ok(false) };
-        let of_user = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
+        let of_user =
+            caller.has_id_of_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
         let id = of_user.flatten().unwrap_or_else(|| CallId::parse(text)).key().into();
         let request = OutcomeRequest { id, service: call.endpoint.service.into(), fence: false };
         let reply = self.send(Endpoint::of::<OutcomeRequest>(), encode(&request)?.into()).await?;

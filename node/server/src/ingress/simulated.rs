@@ -3,7 +3,7 @@
 
 use super::resolver::Rights;
 use super::screening::Screening;
-use super::{Catalogue, Operation, ResolvedEndpoint, check_size, gateway, json};
+use super::{Catalogue, Operation, ResolvedEndpoint, check_size, declared, gateway, json};
 use crate::accounts::installations::{Installations, Route};
 use crate::accounts::{end_users, guest, scope};
 use crate::deadline::{FUNCTION_DEADLINE_MAX, runs_function, time_for_call};
@@ -27,7 +27,7 @@ pub struct Request {
     /// The caller's account. For an installation's code, it is the installation's.
     pub account: Arc<str>,
     pub scopes: Vec<String>,
-    /// The caller, if it has a publishable token or an access token.
+    /// The caller, if it has a publishable token or an access token, or the user for whom code calls.
     pub user: Option<EndUser>,
     /// The nesting depth: how many guests (users' functions or apps) are waiting for this call to return.
     pub depth: u32,
@@ -73,7 +73,9 @@ pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: R
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
         items.took(taken);
         let item = items.recv().await.transpose();
-        let Some(item) = item.map_err(|error| end_users::with_public_id(error, &resolved.endpoint))? else {
+        let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
+        let item = item.map_err(FailedAt::detach).map_err(for_guest);
+        let Some(item) = item.map_err(|error| resolved.ending(error))? else {
             return Ok(None);
         };
         Ok(Some((json::print(&resolved.shown(&item)?).into_bytes(), (resolved, items, 1))))
@@ -126,7 +128,13 @@ async fn enter(
             entry = entry.filter(|entry| entry.audience == Audience::AnyToken);
         }
     }
+    if user.is_some() {
+        route.may_act_for_user(&found.endpoint)?;
+    }
     let at_endpoint = |error: Error| error.at(&found.id);
+    if !is_stream && declared::is_stream(&found.endpoint) {
+        return Err(at_endpoint(declared::refuse_as_stream()));
+    }
     if [crate::accounts::SERVICE, scope::OPERATORS].contains(&found.endpoint.service) {
         return Err(at_endpoint(
             reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test"),
@@ -166,7 +174,8 @@ async fn enter(
     }
     // Each version of an endpoint can have its own function for end users.
     let entry = entry.and(catalogue.user_entry(&endpoint));
-    let request_id = match &user {
+    // Code derives its request ids from one that is already separate for each user.
+    let request_id = match user.as_ref().filter(|_| depth == 0) {
         Some(user) => end_users::request_ids::separate(user, &endpoint, &body, request_id).map_err(at_endpoint)?,
         None => request_id,
     };

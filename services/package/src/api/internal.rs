@@ -99,7 +99,19 @@ api_types! {
         pub call: CallRequest,
     }
 
-    /// The reply of an endpoint.
+    /// Runs an endpoint with `stream`.
+    pub struct CallStreamRequest {
+        /// The call, which has no request id.
+        pub call: CallRequest,
+    }
+
+    /// Runs an endpoint with `stream` that only reads.
+    pub struct CallStreamReadOnlyRequest {
+        /// The call, which has no request id.
+        pub call: CallRequest,
+    }
+
+    /// The reply of an endpoint, or an item of its stream.
     pub struct CallResponse {
         /// The reply as JSON.
         pub json: String,

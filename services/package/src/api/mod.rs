@@ -52,6 +52,12 @@ endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("func
     internal body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
     [RunsPackage, Subject("call.endpoint")]
     internal reads body(2 << 20) fills(call.context) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;
+    since(Format::V7) {
+        [RunsPackage, Subject("call.endpoint")]
+        internal body(2 << 20) fills(call.context) Stream CallStream(CallStreamRequest) -> CallResponse;
+        [RunsPackage, Subject("call.endpoint")]
+        internal reads body(2 << 20) fills(call.context) Stream CallStreamReadOnly(CallStreamReadOnlyRequest) -> CallResponse;
+    }
 }
 
 /// All installations of an account are in one entity, so that each can be found by its name and by its id.

@@ -9,6 +9,7 @@ use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_function::{EndpointCall, Loaded};
 use service_support_guest::http::user_header;
+use service_support_guest::reader::Reader;
 use service_support_guest::run::hide_details;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -16,12 +17,23 @@ use wire::error::reasons::{BAD_BODY, BAD_FIELD, NOT_RUN};
 use wire::exact;
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
+    run(cx, req, None).await
+}
+
+pub async fn stream(cx: Cx, mut req: CallRequest, sink: Sink<CallResponse>) -> Result<()> {
+    // The caller's deadline is only for opening the stream.
+    req.context.time_ms = 0;
+    Reader::serve(&cx, sink, |json| CallResponse { json }, |reader| run(cx.clone(), req, Some(reader))).await.map(drop)
+}
+
+async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallResponse> {
     let CallRequest { endpoint, declaration, json, user, context, project, worker_seconds } = req;
     let (active, request) = (compiled(&cx, declaration)?, parse(&json)?);
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
-    let caller = user.as_ref();
+    let end_user = user.map(Arc::new);
+    let caller = end_user.as_deref();
     let user = caller.map(|user| user.id.as_str());
-    let declared = Arc::new(Declared { active, of_code: OnceLock::new() });
+    let declared = Arc::new(Declared { active, of_code: OnceLock::new(), user: end_user.clone(), reader });
     let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
     let admitted = declared.active.admit(request);
     let function = &main_function(&project);
@@ -40,7 +52,11 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
                 if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, caller).await? {
                     request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
                 }
-                Ok::<_, Error>(exact::print(format!("[\"{endpoint}\",{request},{}]", user_json(caller))))
+                Ok::<_, Error>(exact::print(format!(
+                    "[\"{endpoint}\",{request},{},{}]",
+                    user_json(caller),
+                    declared.active.stream
+                )))
             }
         });
         // This future is large, and the calls for workers should not pay for it.
@@ -81,7 +97,11 @@ async fn other_declaration(
     }
     let own = compiled(cx, text.clone())?;
     let is_admitted = caller.is_none_or(|user| own.visitors || (own.end_users && user.is_signed_in()));
-    if own.reads == active.reads && is_admitted { Ok(Some(own)) } else { Err(changing()) }
+    if own.reads == active.reads && own.stream == active.stream && is_admitted {
+        Ok(Some(own))
+    } else {
+        Err(changing())
+    }
 }
 
 fn parse(json: &str) -> Result<Map<String, Value>> {

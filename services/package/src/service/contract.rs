@@ -3,11 +3,13 @@
 use super::nulls;
 use crate::api::*;
 use lru::LruCache;
+use sdk::EndUser;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_db::json_schema::{Defaults, Validator, fill_defaults};
 use service_support_guest::endpoint::{Contract, REFUSED};
 use service_support_guest::http::HttpResponse;
+use service_support_guest::reader::Reader;
 use service_support_guest::reasons::FAILED;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -52,6 +54,7 @@ pub struct Compiled {
     pub reads: bool,
     pub end_users: bool,
     pub visitors: bool,
+    pub stream: bool,
     request_schema: Value,
     request: Validator,
     response: Validator,
@@ -70,6 +73,7 @@ impl Compiled {
             reads: declared.reads,
             end_users: declared.end_users,
             visitors: declared.visitors,
+            stream: declared.stream,
             request: Validator::new(&request_schema).map_err(bad)?,
             response: Validator::new(&Value::Object(declared.response.0)).map_err(bad)?,
             request_schema,
@@ -144,6 +148,8 @@ pub struct Declared {
     pub active: Arc<Compiled>,
     /// The one that the code was written for, if it differs.
     pub of_code: OnceLock<Arc<Compiled>>,
+    pub user: Option<Arc<EndUser>>,
+    pub reader: Option<Reader>,
 }
 
 impl Contract for Declared {
@@ -156,8 +162,24 @@ impl Contract for Declared {
         if response.status != 200 {
             return declared.refused(&response.body.0, has_acted);
         }
-        declared.check_reply(serde_json::from_slice(&response.body.0).map_err(|why| misfit(&why.to_string()))?)?;
+        // The response of a stream only says that it is complete.
+        if self.reader.is_none() {
+            self.check_item(&response.body.0)?;
+        }
         Ok(response.headers(vec![]))
+    }
+
+    fn user(&self) -> Option<&Arc<EndUser>> {
+        self.user.as_ref()
+    }
+
+    fn reader(&self) -> Option<&Reader> {
+        self.reader.as_ref()
+    }
+
+    fn check_item(&self, json: &[u8]) -> Result<()> {
+        let item = serde_json::from_slice(json).map_err(|why| misfit(&why.to_string()))?;
+        self.of_code.get().unwrap_or(&self.active).check_reply(item)
     }
 }
 

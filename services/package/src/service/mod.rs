@@ -44,6 +44,8 @@ pub fn service() -> Service {
         .command(erase::forget)
         .handler(call::call)
         .handler(call::call_read_only)
+        .stream(|cx, req: CallStreamRequest, sink| call::stream(cx, req.call, sink))
+        .stream(|cx, req: CallStreamReadOnlyRequest, sink| call::stream(cx, req.call, sink))
         .stream(workers::endpoints::serve)
         .handler(workers::endpoints::reply)
         .handler(workers::endpoints::list)

@@ -3,9 +3,11 @@
 use crate::built_in::DB;
 use crate::gateway::GuestCall;
 use crate::http::{HttpRequest, HttpResponse};
-use sdk::{Error, Reason, Result};
+use crate::reader::Reader;
+use sdk::{EndUser, Error, Reason, Result};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use std::sync::Arc;
 use wire::failed_at::FailedAt;
 
 const FORBIDDEN: Reason = Reason::forbidden("forbidden");
@@ -26,6 +28,18 @@ pub trait Contract: Send + Sync {
     /// Turns the guest's response into the one to store, or fails the pass. `has_acted` tells whether an invocation
     /// with a request id may have had an effect.
     fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse>;
+    /// Returns the end user or visitor who has called, and for whom `asUser` acts.
+    fn user(&self) -> Option<&Arc<EndUser>> {
+        None
+    }
+    /// Returns the reader, if the endpoint is a stream.
+    fn reader(&self) -> Option<&Reader> {
+        None
+    }
+    /// Fails unless this JSON may be sent to the reader.
+    fn check_item(&self, _json: &[u8]) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// Returns whether a stored response is the refusal of an endpoint that has had no effect.

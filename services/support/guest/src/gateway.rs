@@ -6,6 +6,7 @@ pub use crate::built_in::SERVICES;
 use crate::built_in::DB;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
+use sdk::EndUser;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
 use sdk::screen::Sender;
 use serde::de::IgnoredAny;
@@ -159,6 +160,27 @@ pub trait Gateway: Send + Sync {
     #[doc(hidden)]
     fn stream_as(&self, _sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         self.stream(call)
+    }
+    /// Works like [`Gateway::call_as`], but under the rules for an end user, whose session must still be open. The
+    /// scopes and the request id stay those of the code.
+    #[doc(hidden)]
+    fn call_for(
+        &self,
+        _user: Arc<EndUser>,
+        _sender: Sender,
+        _call: GuestCall,
+    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        Box::pin(async { (Err(BAD_BODY.refuse("deployed code cannot act for users on this node")), vec![]) })
+    }
+    /// Works like [`Gateway::call_for`], for a stream.
+    #[doc(hidden)]
+    fn stream_for(
+        &self,
+        _user: Arc<EndUser>,
+        _sender: Sender,
+        _call: GuestCall,
+    ) -> BoxFuture<'static, Result<Pieces, Error>> {
+        Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot act for users on this node")) })
     }
     /// Sends a request like [`Cx::open`](sdk::Cx::open), but with a streamed body, of `length` bytes if that is known.
     fn upload(

@@ -37,6 +37,8 @@ pub mod logs;
 mod observed;
 mod outbound;
 mod outdated;
+#[doc(hidden)]
+pub mod reader;
 pub mod reasons;
 mod released_text;
 pub mod replies;

@@ -315,6 +315,10 @@ wire::api_types! {
         /// The access token without its prefix.
         #[schemars(transform = Bound::bytes(0, CREDENTIAL_BYTES_MAX).on())]
         pub credential: String,
+        /// A user whom the node has already authenticated. `credential` is then only the key of their entity.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(skip)]
+        pub known: Option<sdk::EndUser>,
     }
 }
 

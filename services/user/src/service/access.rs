@@ -78,13 +78,19 @@ pub fn grant(view: &View, req: GrantRequest) -> Result<SignInResponse> {
 }
 
 pub async fn authenticate(cx: Cx, req: AuthenticateRequest) -> Result<EndUser> {
+    if let Some(user) = req.known {
+        return inner::call(&cx, IdentifyRequest { credential: keys::of_id(&user.id), known: Some(user) }).await;
+    }
     if req.credential.is_empty() || req.credential.len() > CREDENTIAL_BYTES_MAX {
         return Err(not_valid());
     }
-    inner::call(&cx, IdentifyRequest { credential: req.credential }).await
+    inner::call(&cx, IdentifyRequest { credential: req.credential, known: None }).await
 }
 
 pub fn identify(view: &View, req: IdentifyRequest) -> Result<EndUser> {
+    if let Some(user) = req.known {
+        return user_of_session(view, &user.session, user.token);
+    }
     let (claims, signature) = req.credential.rsplit_once('.').ok_or_else(not_valid)?;
     if !signatures::verify(view, &[PURPOSE, claims], signature) {
         return Err(not_valid());
@@ -93,6 +99,10 @@ pub fn identify(view: &View, req: IdentifyRequest) -> Result<EndUser> {
     if expires <= users::now_secs(view) {
         return Err(ACCESS_EXPIRED.because("the access token has expired: call user.Refresh"));
     }
+    user_of_session(view, handle, token)
+}
+
+fn user_of_session(view: &View, handle: &str, token: String) -> Result<EndUser> {
     let (Account { id, email, verified, .. }, _) = signed_in(view, handle)?;
     let proved_email = if proof_state::is_proved(view)? { email.clone() } else { String::new() };
     let user = EndUser::default().id(id).email(email).verified(verified).proved_email(proved_email);

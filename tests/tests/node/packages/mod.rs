@@ -1,6 +1,7 @@
 //! Tests packages against a real node.
 
 mod adding;
+mod as_user;
 mod calls;
 mod contract;
 mod handlers;

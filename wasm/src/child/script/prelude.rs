@@ -9,6 +9,7 @@ macro_rules! modules {
 const MODULES: &[(&str, &str)] = modules![
     "actor-losses.js",
     "actor.js",
+    "as-user.js",
     "blob.js",
     "bodies.js",
     "body.js",
@@ -41,6 +42,7 @@ const MODULES: &[(&str, &str)] = modules![
     "history.js",
     "host.js",
     "intl.js",
+    "items.js",
     "keys.js",
     "locales.js",
     "main.js",

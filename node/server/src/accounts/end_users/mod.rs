@@ -21,6 +21,7 @@ use wire::error::reasons;
 use wire::{Endpoint, Error, Kind};
 
 /// The credentials of one end user.
+#[derive(Clone)]
 pub(super) struct UserProof {
     /// The publishable token, or the token under which the user signed in.
     pub token: Arc<Token>,

@@ -3,11 +3,14 @@
 //! As with accounts, nothing is pushed to nodes. A node asks the `user` service about a token, and trusts the answer
 //! for two seconds from the moment at which it asked. An open stream would thus ask all the time. It instead watches the
 //! user's entity, and [extends](Session::extend) the answer for as long as that is unchanged.
+//!
+//! The handler of an endpoint may outlast the access token with which it was called. Its stream and its calls as the user
+//! therefore have [an entry for the session itself](Sessions::of_user).
 
 use crate::accounts::refusals::{unauthorized, unverified};
 use crate::accounts::tenant::Tenant;
 use crate::accounts::trust::{self, LOOKUP_TIMEOUT};
-use crate::accounts::{ask_as, lock};
+use crate::accounts::{ask_as, lock, secret};
 use actors::call::EntityWatch;
 use sdk::EndUser;
 use sdk::end_user::{ACCESS_EXPIRED, AuthenticateRequest};
@@ -45,13 +48,14 @@ struct Known {
 
 /// An access token that was valid when it was last looked up.
 pub(in crate::accounts) struct Session {
-    credential: String,
+    question: AuthenticateRequest,
     latest: Mutex<Answer>,
     /// Held during a lookup, so that concurrent calls share it.
     lookup: tokio::sync::Mutex<()>,
 }
 
 /// The result of the latest lookup.
+#[derive(Clone)]
 struct Answer {
     /// The user of the latest lookup that found the token valid.
     user: Arc<EndUser>,
@@ -92,21 +96,45 @@ impl Sessions {
 
     async fn add(&self, tenant: &Tenant, credential: &str, key: [u8; 32]) -> Result<Arc<Session>, Error> {
         let _turn = timeout(LOOKUP_TIMEOUT, self.first_lookups.acquire()).await.map_err(|_| unverified())?;
-        let (user, asked) = look_up(tenant, credential).await?;
-        let session = Arc::new(Session::new(credential, user, asked));
+        let question = AuthenticateRequest::default().credential(credential.into());
+        let (user, asked) = look_up(tenant, &question).await?;
+        Ok(self.get_or_insert(key, || Session::new(question, user, asked)))
+    }
+
+    /// Returns the session of a user whom some node has authenticated. It must be confirmed before it is used.
+    pub fn of_user(&self, tenant: &Tenant, user: &Arc<EndUser>) -> Arc<Session> {
+        // No token begins with this word.
+        let key = secret::digest(&["session", &tenant.name, &user.session, &user.token, &user.id].join(" "));
+        self.get_or_insert(key, || {
+            let question = AuthenticateRequest::default().known(Some(EndUser::clone(user)));
+            Session::new(question, user.clone(), Instant::now() - TRUSTED)
+        })
+    }
+
+    /// Like [`Sessions::of_user`], but saves a lookup by starting from what is known about an access token.
+    pub fn behind(&self, tenant: &Tenant, token: &Session) -> Arc<Session> {
+        let Answer { user, at, is_refusal } = lock(&token.latest).clone();
+        let session = self.of_user(tenant, &user);
+        if !is_refusal {
+            session.note(&user, at);
+        }
+        session
+    }
+
+    fn get_or_insert(&self, key: [u8; 32], new: impl FnOnce() -> Session) -> Arc<Session> {
         let mut known = lock(&self.known);
         if known.pruned.elapsed() > TRUSTED {
-            known.sessions.retain(|_, session| session.is_trusted());
+            known.sessions.retain(|_, session| session.is_trusted() || Arc::strong_count(session) > 1);
             known.pruned = Instant::now();
         }
-        Ok(known.sessions.entry(key).or_insert(session).clone())
+        known.sessions.entry(key).or_insert_with(|| Arc::new(new())).clone()
     }
 }
 
 impl Session {
-    fn new(credential: &str, user: Arc<EndUser>, at: Instant) -> Session {
+    fn new(question: AuthenticateRequest, user: Arc<EndUser>, at: Instant) -> Session {
         let latest = Mutex::new(Answer { user, at, is_refusal: false });
-        Session { credential: credential.into(), latest, lookup: Default::default() }
+        Session { question, latest, lookup: Default::default() }
     }
 
     pub fn user(&self) -> Arc<EndUser> {
@@ -154,14 +182,14 @@ impl Session {
     /// Returns how much longer an answer may be extended before the token is about to expire.
     fn time_left(&self, tenant: &Tenant) -> Option<Duration> {
         // A credential begins with the key of the user's entity, the session's handle and the expiry.
-        let expires = self.credential.split('.').nth(2)?.parse::<i64>().ok()?;
+        let expires = self.question.credential.split('.').nth(2)?.parse::<i64>().ok()?;
         let left = expires - EXPIRY_MARGIN_SECS - tenant.latest().now().0 / 1_000_000_000;
         u64::try_from(left).ok().filter(|left| *left > 0).map(Duration::from_secs)
     }
 
     async fn watch(&self, tenant: &Tenant, now: Instant) -> Result<SessionWatch, Error> {
         let begin = || {
-            let (entity, left) = (self.credential.split('.').next()?, self.time_left(tenant)?);
+            let (entity, left) = (self.question.credential.split('.').next()?, self.time_left(tenant)?);
             Some((
                 tenant.inside.watch_entity(&tenant.name, AuthenticateRequest::SERVICE, entity)?,
                 left.min(EXTENDED_MAX),
@@ -176,7 +204,7 @@ impl Session {
     }
 
     async fn look_up(&self, tenant: &Tenant) -> Result<(Arc<EndUser>, Instant), Error> {
-        look_up(tenant, &self.credential).await.inspect_err(|error| self.note_refusal(error))
+        look_up(tenant, &self.question).await.inspect_err(|error| self.note_refusal(error))
     }
 
     /// Stops trusting earlier answers, so that calls do not accept a token whose stream has ended with 401.
@@ -206,9 +234,9 @@ impl Session {
     }
 }
 
-async fn look_up(tenant: &Tenant, credential: &str) -> Result<(Arc<EndUser>, Instant), Error> {
-    let (request, asked) = (AuthenticateRequest::default().credential(credential.into()), Instant::now());
-    match ask_as(&*tenant.inside, tenant.name.clone(), RequestId::None, &request, asked + LOOKUP_TIMEOUT).await {
+async fn look_up(tenant: &Tenant, question: &AuthenticateRequest) -> Result<(Arc<EndUser>, Instant), Error> {
+    let asked = Instant::now();
+    match ask_as(&*tenant.inside, tenant.name.clone(), RequestId::None, question, asked + LOOKUP_TIMEOUT).await {
         Ok(user) if user.is_signed_in() => Ok((Arc::new(user), asked)),
         Err(error) if error.is(&ACCESS_EXPIRED) => Err(ACCESS_EXPIRED.refuse(error.detail).at("v1")),
         Err(error) if error.code >= 500 || error.is(&reasons::OVERLOADED) || error.code == 429 => Err(unverified()),
@@ -223,7 +251,7 @@ mod tests {
     #[test]
     fn only_a_lookup_that_began_after_a_refusal_restores_trust() {
         let user = Arc::new(EndUser::default());
-        let session = Session::new("token", user.clone(), Instant::now());
+        let session = Session::new(AuthenticateRequest::default(), user.clone(), Instant::now());
         let (until, before) = (session.trusted_until(), Instant::now());
         session.note_refusal(&unverified());
         assert_eq!(session.trusted_until(), until);

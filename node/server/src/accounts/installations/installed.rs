@@ -64,9 +64,12 @@ impl Installed {
         self.need(&format!("fetch:{host}"))
     }
 
-    /// Returns whether this endpoint is declared with `reads`.
+    /// Returns whether this endpoint is declared with `reads`. A stream counts too, because a call of it runs nothing.
     pub fn only_reads(&self, endpoint: &str) -> bool {
-        self.interface.endpoints.iter().any(|(name, declared)| declared.reads && name.eq_ignore_ascii_case(endpoint))
+        self.interface
+            .endpoints
+            .iter()
+            .any(|(name, declared)| (declared.reads || declared.stream) && name.eq_ignore_ascii_case(endpoint))
     }
 
     /// Returns whether this function may be called at a public URL.

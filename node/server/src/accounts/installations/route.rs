@@ -184,6 +184,17 @@ impl Route {
         }
     }
 
+    /// Fails unless a call that is otherwise allowed may be made as an end user. Rules only narrow what a grant allows,
+    /// but the host's other services and its code may do more for a user than for a package.
+    pub(crate) fn may_act_for_user(&self, endpoint: &Endpoint) -> Result<(), Error> {
+        let with_rules = [Property::HasTables, Property::HasFileRules, Property::HasIndexRules];
+        let leaves_package = self.code.is_some() && !matches!(self.target, Target::Own(_));
+        if leaves_package && !with_rules.into_iter().any(|property| endpoint.has(property)) {
+            return Err(blocked("Through asUser, a package reaches only its host's records, files and search indexes"));
+        }
+        Ok(())
+    }
+
     /// Returns the scopes that a caller who holds `held` has in the account that the call reaches.
     pub fn scopes(&self, held: Vec<String>) -> Vec<String> {
         match (&self.code, &self.target) {

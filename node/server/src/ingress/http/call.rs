@@ -5,12 +5,12 @@ use super::body::{self, ParsedBody};
 use super::client_address::Peer;
 use super::connection_guard::ConnectionGuard;
 use super::{handshake, headers, reply, socket, stream};
-use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
+use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint, declared};
 use axum::body::Body;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
 use std::time::{Instant, UNIX_EPOCH};
 use wire::failed_at::FailedAt;
@@ -88,6 +88,9 @@ pub(super) async fn plain(
 ) -> Result<Response, Error> {
     let arrived = Instant::now();
     let mut admitted = Admitted::check_from(ingress, parts, peer, called).await?;
+    if declared::is_stream(&admitted.operation.released().endpoint) && wants_no_stream(parts) {
+        return Ok(StatusCode::NO_CONTENT.into_response());
+    }
     let mut arriving = ingress.gate.arriving();
     let newest = admitted.operation.newest();
     let mut parsed = match parts.method {
@@ -122,6 +125,11 @@ pub(super) async fn plain(
     let date = opening.and_then(|opening| http_date(opening.get(ingress)?));
     response.headers_mut().extend(date.map(|date| (header::DATE, date)));
     Ok(response)
+}
+
+/// Returns whether the client does not know the kind of a declared endpoint, and would open a stream in another way.
+fn wants_no_stream(parts: &Parts) -> bool {
+    parts.headers.get(header::ACCEPT).is_some_and(|accepted| accepted == "application/json; stream=no")
 }
 
 /// The cluster's time just before a stream is opened. A client resumes from it if the stream breaks before its first

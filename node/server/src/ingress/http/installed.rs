@@ -27,7 +27,10 @@ pub async fn visible_to(ingress: &IngressState, caller: &Caller) -> Result<Vec<D
     let (installations, mut all) = (ingress.access.installations(caller.host()).await?, vec![]);
     for installed in installations.iter().filter(|installed| installed.is_active) {
         let mut service = described::installation(&installed.name, &installed.interface);
-        service.endpoints.retain(|endpoint| is_allowed(&caller.scopes(), &installed.name, endpoint));
+        service.endpoints.retain(|endpoint| {
+            let reads = installed.interface.endpoints[&endpoint.name].reads;
+            scope::allow_named(&caller.scopes(), &installed.name, &endpoint.name, reads).is_ok()
+        });
         all.extend((!service.endpoints.is_empty()).then_some(service));
     }
     all.sort_by(|a: &Described, b| a.name.cmp(&b.name));
@@ -62,7 +65,9 @@ fn openapi_document(mut services: Vec<Described>, options: &Options) -> Value {
     for service in &mut services {
         for endpoint in &mut service.endpoints {
             // Unlike a query, an endpoint that only reads can take several steps.
-            endpoint.kind = Kind::Handler;
+            if endpoint.kind == Kind::Query {
+                endpoint.kind = Kind::Handler;
+            }
             for (side, schema) in [("Request", &mut endpoint.request), ("Response", &mut endpoint.response)] {
                 let title = format!("{}{side}", endpoint.name);
                 schemas.push((format!("{}.{title}", service.name), std::mem::replace(schema, json!({"title": title}))));

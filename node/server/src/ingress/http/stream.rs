@@ -121,7 +121,9 @@ impl Pump {
                     count += 1;
                 }
                 Some(Err(error)) => {
-                    lines.extend_from_slice(&line(&reply::object(&error.at(&self.resolved.id))));
+                    let mut object = reply::object(&error.at(&self.resolved.id));
+                    self.items.failed_at().add_to(&mut object);
+                    lines.extend_from_slice(&line(&object));
                     return (lines, count, true);
                 }
             }

@@ -246,7 +246,7 @@ impl Connection {
                 Err(error) => (stream, Done::Answered(Err(error))),
             }
         };
-        let (abort, resolved) = (self.start(resolving.boxed()), declared::resolved("v1".into(), false));
+        let (abort, resolved) = (self.start(resolving.boxed()), declared::resolved("v1".into(), &Default::default()));
         self.table.insert(stream, Live { resolved, codec, times_out_at, flow, abort, bytes, trace });
         Ok(())
     }

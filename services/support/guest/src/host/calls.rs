@@ -43,7 +43,11 @@ impl GuestHost<'_, '_> {
         // Calls are numbered per endpoint, so that a call such as a payment keeps its request id even if a retry calls
         // other endpoints before it.
         let (effects, name) = (self.effects, endpoint.to_lowercase());
-        let body = digest(&(&name, &call.json));
+        // A retry must never answer a call as the user with the reply that the account has got.
+        let body = match self.user_of(&call) {
+            Some(user) => digest(&(&name, &call.json, &user.id)),
+            None => digest(&(&name, &call.json)),
+        };
         let request = self.key_of(digest(&(body, &key)));
         let number = if key.is_empty() { increment(self.counts().by_endpoint.entry(name).or_default()) } else { 0 };
         let (invoker, own_id) = self.context.invoker();

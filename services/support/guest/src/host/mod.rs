@@ -1,6 +1,7 @@
 //! Answers the host calls of a running guest, from its journal where that has the reply.
 
 mod calls;
+mod endpoints;
 mod guard;
 mod old_forms;
 mod old_rows;
@@ -103,7 +104,7 @@ impl Host for GuestHost<'_, '_> {
             HostCall::Fetch(request) => self.fetch(None, request, true),
             HostCall::Call { service, .. } if service == RETRY_AFRESH => Ok(self.retry_afresh()),
             HostCall::Call { service, endpoint, json, key } => {
-                self.start_call(self.call_of(&service, &endpoint, json), key)
+                self.start_call(self.requested_call(&service, &endpoint, json)?, key)
             }
         });
         Box::pin(async move {
@@ -200,7 +201,11 @@ impl GuestHost<'_, '_> {
         let sending = async {
             outdated::check(self.cx, &call, self.began).await?;
             let endpoint = [call.service.as_str(), call.endpoint.as_str()].join(".");
-            let (reply, ignored) = gateway(self.cx)?.call_as(self.settings.sender()?, call).await;
+            let calling = match self.user_of(&call) {
+                Some(user) => gateway(self.cx)?.call_for(user, self.settings.sender()?, call),
+                None => gateway(self.cx)?.call_as(self.settings.sender()?, call),
+            };
+            let (reply, ignored) = calling.await;
             self.warn_of_ignored(&endpoint, &ignored);
             reply
         };
@@ -347,10 +352,15 @@ impl GuestHost<'_, '_> {
             (StreamCall::Open { service, endpoint, json }, None) => {
                 self.count()?;
                 self.effects.lock().pass.add(Entry::Incomplete);
-                let (gateway, call) = (gateway(self.cx)?, self.call_of(&service, &endpoint, json));
-                self.warn_of_ignored(&format!("{service}.{endpoint}"), &gateway.ignored_fields(&call));
-                self.streams.open(stream, gateway.stream_as(self.settings.sender()?, call))?
+                let (gateway, call) = (gateway(self.cx)?, self.requested_call(&service, &endpoint, json)?);
+                self.warn_of_ignored(&format!("{}.{endpoint}", call.service), &gateway.ignored_fields(&call));
+                let opening = match self.user_of(&call) {
+                    Some(user) => gateway.stream_for(user, self.settings.sender()?, call),
+                    None => gateway.stream_as(self.settings.sender()?, call),
+                };
+                self.streams.open(stream, opening)?
             }
+            (call, None) if stream == VISITOR_STREAM && self.effects.contract.is_some() => self.to_reader(call)?,
             (call, None) => self.fetches.operate(self.effects, &self.streams, stream, call),
         })
     }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
+use wire::failed_at::FailedAt;
 use wire::{Error, Kind, Rfc3339, error::reasons};
 
 /// The flow control window: the most bytes of items that have been sent but not yet acknowledged. A single larger item
@@ -57,13 +58,18 @@ pub async fn run(
     id: u64,
     events: mpsc::Sender<(u64, Event)>,
 ) {
+    let mut failed_at = FailedAt::default();
     let ended = match set_headers(&mut parts, &opening) {
-        Ok(()) => forward(&ingress, &parts, opening, id, &events).await,
+        Ok(()) => forward(&ingress, &parts, opening, id, &events, &mut failed_at).await,
         Err(error) => Err(error),
     };
     let last = match ended {
         Ok(()) => Event::Ended,
-        Err(error) => Event::Failed(reply::object_for(&error, origin::credential(&parts))),
+        Err(error) => {
+            let mut object = reply::object_for(&error, origin::credential(&parts));
+            failed_at.add_to(&mut object);
+            Event::Failed(object)
+        }
     };
     let _ = events.send((id, last)).await;
 }
@@ -92,6 +98,7 @@ async fn forward(
     Opening { path, request, .. }: Opening,
     id: u64,
     events: &mpsc::Sender<(u64, Event)>,
+    failed_at: &mut FailedAt,
 ) -> Result<(), Error> {
     let (arrived, opening) = (Instant::now(), call::OpeningTime::now(ingress));
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
@@ -107,7 +114,9 @@ async fn forward(
     let empty = admitted.apply_edition(ingress, &parsed).await?;
     let ignored = [admitted.check_fields(&mut parsed)?, empty.0].concat();
     let (resolved, request) = admitted.prepare(parsed, arrived)?;
-    let IngressResponse::Items(mut items) = admitted::run(ingress, &resolved, request).await? else {
+    let answer;
+    (answer, *failed_at) = admitted::run_detailed(ingress, &resolved, request).await;
+    let IngressResponse::Items(mut items) = answer? else {
         return Err(no_stream());
     };
     let time = opening.get(ingress).unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns()));
@@ -118,6 +127,7 @@ async fn forward(
         // the token is still valid, and that check should come after most of the wait for a slow client.
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(at_endpoint)?;
         let Some(item) = items.recv().await else { break };
+        let item = item.inspect_err(|_| *failed_at = items.failed_at());
         let json = resolved.printed(&item.map_err(at_endpoint)?)?;
         let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
         share.merge(reserve(&window, rest).await.map_err(at_endpoint)?);

@@ -1,0 +1,51 @@
+//! What only the handler of an endpoint can do: call as its user, and send items to its reader.
+
+use super::GuestHost;
+use crate::engine::StreamCall;
+use crate::gateway::GuestCall;
+use crate::streams::{Reply, closed};
+use futures::FutureExt;
+use sdk::{EndUser, Reason, Result};
+use std::sync::Arc;
+
+const NO_USER: Reason = Reason::forbidden("no_user");
+/// The runtime of scripts puts this before the name of the service in a call of `asUser`.
+const SERVICE_PREFIX: &str = "asUser:";
+/// This follows the guest's label in such a call, because the fields of [`GuestCall`] have been released.
+const LABEL_SUFFIX: &str = " as user";
+
+impl GuestHost<'_, '_> {
+    /// Builds a call that the code itself has asked for.
+    pub(super) fn requested_call(&self, service: &str, endpoint: &str, json: String) -> Result<GuestCall> {
+        let Some(service) = service.strip_prefix(SERVICE_PREFIX) else {
+            return Ok(self.call_of(service, endpoint, json));
+        };
+        if self.user().is_none() {
+            return Err(NO_USER.refuse(
+                "asUser needs a call from an end user or a visitor, but a token, other code or a trigger has made this \
+                 one. Use commons to act as the account",
+            ));
+        }
+        let mut call = self.call_of(service, endpoint, json);
+        call.guest.push_str(LABEL_SUFFIX);
+        Ok(call)
+    }
+
+    /// Returns the user whose rules apply to a call.
+    pub(super) fn user_of(&self, call: &GuestCall) -> Option<Arc<EndUser>> {
+        self.user().filter(|_| call.guest.strip_prefix(self.label) == Some(LABEL_SUFFIX)).cloned()
+    }
+
+    fn user(&self) -> Option<&Arc<EndUser>> {
+        self.effects.contract.as_ref()?.user()
+    }
+
+    /// Starts an operation on the stream to the endpoint's reader.
+    pub(super) fn to_reader(&self, call: StreamCall) -> Result<Reply<'_>> {
+        let contract = self.effects.contract.as_ref().ok_or_else(closed)?;
+        if let StreamCall::Write(item) = &call {
+            contract.check_item(&item.0)?;
+        }
+        Ok(contract.reader().ok_or_else(closed)?.operate(call).boxed())
+    }
+}

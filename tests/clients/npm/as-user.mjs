@@ -1,0 +1,51 @@
+// node as-user.mjs URL TOKEN: whose rights `asUser` has, in a project, a package, a retry and after a sign-out.
+
+import assert from "node:assert/strict";
+import { cached, member, owner, page } from "./helpdesk.mjs";
+
+const table = "desk/tickets";
+const [ann, bob] = [await member(), await member()];
+const api = (client) => client.service("desk-api");
+await owner.db.create({ table, id: "anns", record: { owner: ann.auth.user.id } });
+await owner.db.create({ table, id: "shared", record: { owner: "all" } });
+
+const get = (service, id) => ({ service, endpoint: "Get", body: { table, id } });
+const create = (service) => ({ service, endpoint: "Create", body: { table, record: { owner: ann.auth.user.id } } });
+const inbox = (client) => client.service("the-inbox");
+for (const [what, method, request, reason] of [
+  ["a user's record", api(ann).look, get("db", "anns"), undefined],
+  ["another user's record", api(bob).look, get("db", "anns"), "not_found"],
+  ["a visitor", api(page()).look, get("db", "shared"), undefined],
+  ["an ordinary token", api(owner).look, get("db", "shared"), "no_user"],
+  ["a write in an endpoint that reads", api(ann).look, create("db"), "forbidden"],
+  ["a service outside the code's scopes", api(ann).look, { service: "image", endpoint: "List" }, "forbidden"],
+  ["a package's data", api(ann).relay, get("the-inbox.db", "anns"), "closed_to_end_users"],
+  ["another endpoint, for a visitor", api(page()).relay, { service: "desk-api", endpoint: "Show", body: { id: "shared" } }, undefined],
+  ["an endpoint that is closed", api(ann).relay, { service: "desk-api", endpoint: "Undeclared" }, "closed_to_end_users"],
+  ["a package with a grant", inbox(ann).relay, get("host.db", "anns"), undefined],
+  ["a package under the host's rules", inbox(bob).relay, get("host.db", "anns"), "not_found"],
+  ["a package without a grant", inbox(ann).relay, create("host.db"), "not_granted"],
+  ["a package's own tables", inbox(ann).relay, get("db", "anns"), "not_allowed"],
+  ["a package at the host's code", inbox(ann).relay, { service: "host.desk-api", endpoint: "Look", body: get("db", "anns") }, "forbidden"],
+]) {
+  const result = await method(request);
+  assert.equal(result.reason, reason, `${what}: ${JSON.stringify(result)}`);
+}
+await assert.rejects(api(bob).show({ id: "anns" }), { code: 404, reason: "not_found" });
+await assert.rejects(api(owner).show({ id: "anns" }), { code: 500, message: /asUser needs a call from an end user/ });
+
+// Two users choose the same key. Each retry keeps its user's write, and its new read gets the rights of the present.
+const resume = (client) => api(client).resume({}, { idempotencyKey: "same" });
+for (const client of [ann, bob]) await assert.rejects(resume(client), { code: 500 });
+await owner.db.update({ table, id: "shared", record: { owner: bob.auth.user.id } });
+await owner.cache.set({ key: "ready", value: "yes" });
+for (const [client, reason] of [[ann, "not_found"], [bob, undefined], [ann, "not_found"]]) {
+  const { id, shared } = await resume(client);
+  const { records } = await client.db.read({ table, query: "text == 'resumed'" });
+  assert.deepEqual([records.map((record) => record.id), shared.reason], [[id], reason]);
+}
+
+const waiting = api(bob).wait();
+await cached("waiting");
+await owner.user.logoutAll({ user_id: bob.auth.user.id });
+assert.deepEqual(await waiting, { code: 401 });
