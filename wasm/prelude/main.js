@@ -22,7 +22,7 @@ import { EDITION_VARIABLE, endIdleWait, fireTimersWithoutCalls, reportTimers, sc
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
-import { rejectionOfEvent } from "./trigger.js";
+import { answerChange, isChange, rejectionOfEvent } from "./trigger.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
@@ -183,7 +183,9 @@ async function invoke(entrypoint, flags, body) {
       if (!(flags & HAS_REQUEST)) checkRetry(module.exports);
       if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
       if (module.exports?.retry === "afresh") await call(RETRY_AFRESH, "");
-      return void (response = await answerEndpoint(module.exports, decode(body)));
+      const text = decode(body);
+      if (isChange(text, requestHeaders)) return void (response = await answerChange(module.exports, text, environment()));
+      return void (response = await answerEndpoint(module.exports, text));
     }
     const handler = findHandler(module.exports, entrypoint);
     if (!(flags & HAS_REQUEST)) {
