@@ -1,10 +1,10 @@
 //! The endpoints of `package`.
 
 use super::endpoint::{ByName, Command, Nothing, Query, command, query};
-use crate::document::Map;
+use crate::document::{Document, Map, to_value};
 use crate::model::snapshot::Compatibility;
 use crate::model::spec::Interface;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 pub const READ: Query<ByName, StoredInstallation> = query("package.Read");
 pub const LIST: Query<Nothing, serde::de::IgnoredAny> = query("package.List");
@@ -17,7 +17,14 @@ pub const REMOVE: Command<ByName> = command("package.Remove");
 #[derive(Deserialize)]
 pub struct StoredInstallation {
     pub installation: InstallationState,
+    #[serde(deserialize_with = "without_unused_keys")]
     pub interface: Interface,
+}
+
+/// A reply spells out every key that its node knows, while a project's interface has the newer ones only if it uses them.
+fn without_unused_keys<'de, D: Deserializer<'de>>(from: D) -> Result<Interface, D::Error> {
+    let stored: service_package::Interface = Deserialize::deserialize(from)?;
+    Ok(Interface::parse(to_value(&stored)))
 }
 
 #[derive(Deserialize)]

@@ -52,6 +52,8 @@ fn only_additions_wider_requests_and_narrower_replies_are_compatible() {
         ("/Book", json!(null), "Book is removed"),
         ("/Book/reads", json!(true), "Book.reads becomes true"),
         ("/Book/end_users", json!(true), "Book.end_users becomes true"),
+        ("/Book/stream", json!(true), "Book.stream becomes true"),
+        ("/Book/limit", json!(["20/h"]), ""),
         ("/Book/errors/taken", json!(null), "Book.errors.taken is removed"),
         ("/Book/errors/taken", json!(400), "Book.errors.taken becomes 400"),
         ("/Book/request/required", json!(["slot", "size", "day"]), "Book.request.day is new and required"),

@@ -115,7 +115,7 @@ async fn declared_endpoints_read_requests_and_refuse_as_a_built_in_one_does() ->
     {
         let reply = send(&host.http, path, JSON, body).await?;
         assert_eq!(summary(&reply)?, "504 time_limit", "{path}: {}", reply.text());
-        assert_eq!(reply.json()?["outcome"], "unknown", "{path}");
+        assert_eq!(reply.json()?["outcome"], "ran", "{path}");
     }
     node.check_no_panic()
 }

@@ -63,11 +63,11 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
     write(&desk, PROJECT)?;
     desk.done("push")?;
     for (service, endpoint, request, of_write, of_read) in [
-        ("cache", "Set", json!({"key": "a", "value": "b"}), "done", "forbidden"),
+        ("cache", "Set", json!({"key": "a", "value": "b"}), "done", "insufficient_scope"),
         ("cache", "Get", json!({"key": "a"}), "done", "done"),
         ("wallet", "List", json!({}), "done", "done"),
-        ("secret", "List", json!({}), "forbidden", "forbidden"),
-        ("desk-api", "Count", json!({}), "done", "forbidden"),
+        ("secret", "List", json!({}), "insufficient_scope", "insufficient_scope"),
+        ("desk-api", "Count", json!({}), "done", "insufficient_scope"),
     ] {
         let call = json!({"service": service, "endpoint": endpoint, "request": request});
         assert_eq!(result(&desk.http, "desk-api/Write", "", call.clone()).await?, of_write, "{call}");
@@ -88,7 +88,7 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
         (&desk.http, "desk-api/Count", KEY, "hello nobody 5"),
         (&visitor, "desk-api/Write", "", "sign_in_required"),
         (&ann, "desk-api/Read", "", "closed_to_end_users"),
-        (&desk.http, "desk-api.cache/ListKeys", "", "forbidden"),
+        (&desk.http, "desk-api.cache/ListKeys", "", "insufficient_scope"),
     ] {
         assert_eq!(result(caller, path, key, json!({})).await?, expected, "{path} {key}");
     }
