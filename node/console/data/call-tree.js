@@ -24,6 +24,9 @@ export const status = ({ code, reason }) => [badge(code, tone(code)), reason && 
 /** @param {string} target Such as `function:hello`. */
 export const targetName = (target) => target.replace(":", " ");
 /** @param {Row} span */
+/** Returns the service and the name of a target's code, without the endpoint that it has served. @param {string} target */
+const codeOf = (target) => target.split("/")[0].split(":");
+
 function nameOf({ kind, name, method, path, target }) {
   if (path) return `${method} ${path}`;
   if (kind === "message") return `${target.replace("actor:", "")}.${name}`;
@@ -99,7 +102,7 @@ function scripts({ signal }) {
     return { source: reply.source, ...(reply.class ?? reply[service]) };
   };
   return async (/** @type {string} */ target) => {
-    if (/^(function|workflow|actor):/.test(target) && !known.has(target)) known.set(target, read(target.split(":")).catch(() => undefined));
+    if (/^(function|workflow|actor):/.test(target) && !known.has(target)) known.set(target, read(codeOf(target)).catch(() => undefined));
     return known.get(target);
   };
 }
@@ -122,7 +125,7 @@ function errorCards(rows, scriptOf) {
 
 /** @param {Row} span */
 function targetLink({ target, key }) {
-  const [service, name] = target.split(":");
+  const [service, name] = codeOf(target);
   // The other pages show the account's own code, and not that of an installation.
   if (service.includes(".")) return link("Open the package", "services", service.split(".")[0]);
   if (key) return link(service === "workflow" ? "Open the run" : "Open the actor", `${service}s`, name, key);

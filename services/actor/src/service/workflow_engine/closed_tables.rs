@@ -40,7 +40,10 @@ struct Answers(Mutex<BTreeMap<Arc<str>, Answer>>);
 /// Returns the explanation of a closed table, if the account has one and the workflow may write to tables.
 pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Option<String>> {
     let gateway = load::gateway(cx)?;
-    if !WRITES.iter().any(|scope| gateway.check_scopes(&loaded.settings.scopes, &[scope.to_string()]).is_ok()) {
+    let scopes = &loaded.settings.scopes;
+    // A project's endpoints write to the account's tables, as its functions do.
+    let calls_endpoints = scopes.iter().any(|scope| wire::installation::is_name(scope) && !scope.ends_with(":read"));
+    if !calls_endpoints && !WRITES.iter().any(|scope| gateway.check_scopes(scopes, &[scope.to_string()]).is_ok()) {
         return Ok(None);
     }
     let answers = cx.node_context().resources().get_or_default::<Answers>();
