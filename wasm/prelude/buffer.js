@@ -19,6 +19,16 @@ const PRINTERS = new Map([
   ["base64url", (bytes) => bytes.toBase64({ alphabet: "base64url", omitPadding: true })],
 ]);
 
+/**
+ * Node stops at the first pair that is not hexadecimal, where the package would read half of it.
+ * @param {string} text
+ */
+function validHex(text) {
+  const invalidAt = text.search(/[^\da-f]/i);
+  const length = invalidAt < 0 ? text.length : invalidAt;
+  return text.slice(0, length - (length % 2));
+}
+
 /** @param {string} text */
 function fromBase64(text) {
   try {
@@ -50,9 +60,19 @@ Object.assign(Buffer.prototype, {
   },
   /** @type {(text: string, ...rest: unknown[]) => number} */
   write(text, ...rest) {
-    return write.call(this, text, ...rest.map(known));
+    const isHex = typeof text === "string" && rest.some((argument) => nameOf(argument) === "hex");
+    return write.call(this, isHex ? validHex(text) : text, ...rest.map(known));
   },
 });
+
+// The package accepts only a `Buffer` as the first argument of these methods. The view shares the array's memory.
+for (const name of ["copy", "equals", "indexOf", "lastIndexOf"]) {
+  const method = Buffer.prototype[name];
+  Buffer.prototype[name] = function (/** @type {any} */ other, /** @type {unknown[]} */ ...rest) {
+    const isPlain = other instanceof Uint8Array && !Buffer.isBuffer(other);
+    return method.call(this, isPlain ? from(other.buffer, other.byteOffset, other.byteLength) : other, ...rest);
+  };
+}
 
 // Node has these in both spellings.
 for (const name of Object.keys(Buffer.prototype).filter((name) => name.includes("UInt"))) {

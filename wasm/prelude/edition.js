@@ -16,6 +16,8 @@ const rulesWith = (since2027) => ({
   refusesLosses: since2027,
   /** Actors have `this.clear()`. Released classes may look that name up, and expect to find nothing. */
   hasClearMethod: since2027,
+  /** `setImmediate` is a global. Released scripts may use a promise in its absence, for which a call waits. */
+  hasImmediates: since2027,
 });
 
 const RULES_2026 = rulesWith(false);

@@ -26,11 +26,12 @@ const SUCRASE: &str = include_str!("../data/sucrase.bundle");
 /// The npm packages that the prelude imports.
 const PACKAGES: &str = include_str!("../data/packages.bundle");
 /// The npm packages behind Node's modules, with the names by which the prelude imports them.
-static NODE_BUNDLES: [(&str, &str); 4] = [
+static NODE_BUNDLES: [(&str, &str); 5] = [
     ("bundle:events", include_str!("../data/events.bundle")),
     ("bundle:hashes", include_str!("../data/hashes.bundle")),
     ("bundle:stream", include_str!("../data/stream.bundle")),
     ("bundle:util", include_str!("../data/util.bundle")),
+    ("bundle:path", include_str!("../data/path.bundle")),
 ];
 /// The locale data of `Intl`.
 const LOCALES: &[u8] = include_bytes!("../data/locales.bin");
@@ -82,6 +83,7 @@ mod tests {
             ("hashes.bundle", NODE_BUNDLES[1].1.as_bytes()),
             ("stream.bundle", NODE_BUNDLES[2].1.as_bytes()),
             ("util.bundle", NODE_BUNDLES[3].1.as_bytes()),
+            ("path.bundle", NODE_BUNDLES[4].1.as_bytes()),
         ];
         let sums = files.map(|(name, bytes)| format!("{}  {name}\n", sha256(bytes))).concat();
         assert_eq!(sums, include_str!("../data/SHA256SUMS"));

@@ -1,7 +1,7 @@
 //! Bundles a script with the files and packages that it imports, using the project's esbuild.
 
 use crate::output;
-use service_support_guest::code::{CODE_BYTES_MAX, NODE_MODULES};
+use service_support_guest::code::{CODE_BYTES_MAX, IMPORTABLE};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
@@ -96,7 +96,7 @@ fn command(file: &Path) -> std::io::Result<Command> {
 fn run(esbuild: &mut Command, is_module: bool) -> std::io::Result<Output> {
     let ran = esbuild.arg(if is_module { "--format=esm" } else { "--format=cjs" }).output()?;
     let report = String::from_utf8_lossy(&ran.stderr).into_owned();
-    let names = NODE_MODULES.iter().flat_map(|name| [format!("node:{name}"), name.to_string()]);
+    let names = IMPORTABLE.iter().flat_map(|name| [format!("node:{name}"), name.to_string()]);
     let unresolved = names.filter(|name| report.contains(&format!("Could not resolve {name:?}")));
     let external: Vec<String> = unresolved.map(|name| format!("--external:{name}")).collect();
     if external.is_empty() { Ok(ran) } else { esbuild.args(external).args(is_module.then_some(REQUIRE)).output() }
@@ -171,7 +171,7 @@ fn tokens(script: &str) -> Vec<&str> {
                 let text = rest[..length].trim_matches(first);
                 // The other names without the prefix may be installed packages.
                 let is_built_in =
-                    text == "crypto" || text.strip_prefix("node:").is_some_and(|name| NODE_MODULES.contains(&name));
+                    text == "crypto" || text.strip_prefix("node:").is_some_and(|name| IMPORTABLE.contains(&name));
                 (if is_built_in { BUILT_IN } else { "\"" }, length)
             }
             '`' | '}' if first == '`' || braces.pop() == Some(true) => {

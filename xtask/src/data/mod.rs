@@ -37,7 +37,8 @@ const NODE_PACKAGES: &str = "
     has-property-descriptors@1.0.2 has-symbols@1.1.0 has-tostringtag@1.0.2 hasown@2.0.4 inherits@2.0.4
     is-arguments@1.2.0 is-callable@1.2.7 is-generator-function@1.1.2 is-regex@1.2.1 is-typed-array@1.1.15
     math-intrinsics@1.1.0 possible-typed-array-names@1.1.0 safe-regex-test@1.1.0 set-function-length@1.2.2
-    which-typed-array@1.1.24";
+    which-typed-array@1.1.24
+    path-browserify@1.0.1";
 
 pub fn run(wanted: &[String]) -> Result<()> {
     let names: Vec<&str> = SETS.iter().map(|(name, _)| *name).collect();
@@ -179,10 +180,11 @@ fn wasm(dir: &Path) -> Result<()> {
         let file = file?;
         fs::copy(file.path(), dir.join(file.file_name()))?;
     }
-    let bundles: [&[&str]; 6] = [
+    let bundles: [&[&str]; 7] = [
         &["typescript.mjs", "--format=iife", "--global-name=sucrase", "--outfile=sucrase.bundle"],
         &["packages.mjs", "--format=esm", "--keep-names", "--outfile=packages.bundle"],
         &["events.mjs", "--format=esm", "--keep-names", "--outfile=events.bundle"],
+        &["path.mjs", "--format=esm", "--banner:js=const process = { cwd: () => '/' };", "--outfile=path.bundle"],
         &["hashes.mjs", "--format=esm", "--outfile=hashes.bundle"],
         &[
             "util.mjs",

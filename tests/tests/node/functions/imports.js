@@ -95,6 +95,35 @@ async function others() {
   ];
 }
 
+async function pathsAndTimers() {
+  const [path, url, timers] = [require("node:path"), require("url"), require("node:timers")];
+  const written = [];
+  const sink = new Writable({ write: (chunk, _, done) => done(void written.push(`${chunk}`)) });
+  await require("node:stream/promises").pipeline(Readable.from(["a", "b"]), sink);
+  timers.clearImmediate(timers.setImmediate(() => written.push("cleared")));
+  timers.setImmediate((word) => written.push(word), "later");
+  await Promise.resolve().then(() => written.push("first"));
+  return [
+    [await util.promisify(timers.setImmediate)(7), written],
+    ["a/../../b/", "/a/b.tar.gz", ".rc", ""].map((text) => [path.join("x", text), path.parse(text), path.resolve("/r", text)]),
+    [path.posix.relative("/a/b", "/a/c"), path.format({ name: "a", ext: "js" }), path.isAbsolute(path.resolve("a"))],
+    ["/a b/ü%#?\\.txt ", "/a/../b/"].map((text) => [url.pathToFileURL(text).href, url.fileURLToPath(url.pathToFileURL(text))]),
+    ["http://a/b", "file://a/b", "file:///a%2Fb"].map((text) => thrown(() => url.fileURLToPath(text))),
+    [url.URL === URL, url.format(new URL("https://a:b@c.test/?d#e"), { auth: false, search: false })],
+    ["español.test", "a b"].map((domain) => url.domainToASCII(domain)),
+  ];
+}
+
+function buffers() {
+  const bytes = new Uint8Array([9, 254, 253, 9]);
+  const [middle, buffer] = [bytes.subarray(1, 3), filled(3)];
+  return [
+    [buffer.subarray(1).equals(middle), buffer.indexOf(middle), buffer.lastIndexOf(middle), buffer.includes(middle)],
+    [buffer.copy(middle), [...bytes]],
+    ["abcg12", "abc", "g1", "ab 1", "AB-1"].map((text) => [[...Buffer.from(text, "hex")], Buffer.alloc(4).write(text, 1, "hex")]),
+  ];
+}
+
 function builtIns() {
   class Late extends Date {}
   const captured = new RangeError("captured");
@@ -118,6 +147,8 @@ exports.observe = async ({ body: { keys } }) => {
     ciphers: ciphers.map(useCipher),
     secrets: await secrets(),
     others: await others(),
+    pathsAndTimers: await pathsAndTimers(),
+    buffers: buffers(),
     builtIns: builtIns(),
   };
 };

@@ -41,6 +41,14 @@ async fn the_modules_of_node_give_its_results_or_throw() -> Result<()> {
     let errors: Vec<String> = serde_json::from_value(http.invoke("attempt", json!({})).await?["errors"].clone())?;
     assert!(errors.len() == 10 && errors.iter().all(|error| error.contains("is not supported")), "{errors:?}");
 
+    let defers = "globalThis.setImmediate ??= (run) => run('own');
+        export const defers = async () => ({ by: await new Promise((resolve) => setImmediate(resolve, 'engine')) })";
+    for (edition, expected) in [(2026, "own"), (2027, "engine")] {
+        let name = format!("defers-{edition}");
+        http.deploy(&name, defers, json!({ "edition": edition })).await?;
+        assert_eq!(http.invoke(&name, json!({})).await?["by"], expected);
+    }
+
     http.deploy("late", "exports.late = ({ body }) => require(body.name)", json!({})).await?;
     for name in ["node:https", "./host.js", "node:../host", "bundle:util"] {
         assert_error(&http.invoke("late", json!({ "name": name })).await?, "function_failed", "only these: buffer");

@@ -4,7 +4,7 @@
 //! that [`prelude::source`] knows.
 
 use super::prelude;
-use service_support_guest::code::NODE_MODULES;
+use service_support_guest::code::IMPORTABLE;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -29,10 +29,10 @@ pub fn resolve(importer: &str, specifier: &str) -> Result<String, String> {
 
 /// Returns the specifier of one of Node's modules, or why scripts do not have it.
 pub fn node_module(name: &str) -> Result<String, String> {
-    if NODE_MODULES.contains(&name) {
+    if IMPORTABLE.contains(&name) {
         return Ok(format!("node:{name}"));
     }
-    let known = NODE_MODULES.join(", ");
+    let known = IMPORTABLE.join(", ");
     Err(format!("a function is one file, so bundle its dependencies. Of Node's modules it has only these: {known}"))
 }
 
@@ -40,10 +40,11 @@ pub fn node_module(name: &str) -> Result<String, String> {
 pub fn source(module: &str) -> Option<Cow<'static, str>> {
     let path = module.strip_prefix(OWN)?;
     let Some(name) = path.strip_prefix("node:") else { return prelude::source(path).map(Cow::Borrowed) };
+    let file = name.replace('/', "-");
     Some(Cow::Owned(format!(
-        r#"import * as all from "{NODE_FOLDER}{name}.js";
+        r#"import * as all from "{NODE_FOLDER}{file}.js";
         import {{ register }} from "./require.js";
-        export * from "{NODE_FOLDER}{name}.js";
+        export * from "{NODE_FOLDER}{file}.js";
         export default register("{name}", all);"#
     )))
 }
