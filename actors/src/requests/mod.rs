@@ -21,7 +21,7 @@ mod tests;
 pub use account::Rank;
 pub use minutes::Minute;
 pub use record::{Field, Record};
-pub use redaction::redact;
+pub use redaction::{redact, redact_path};
 pub use saved::{Clocks, SavedTrace};
 
 use account::Account;

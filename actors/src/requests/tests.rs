@@ -75,6 +75,8 @@ fn tokens_and_addresses_are_removed_from_paths() {
     for secret in [uuid, "cmn_shop_abc", "eyJhbGciOiJIUzI1NiJ9.e30.x", "ann%40example.com", "483920", "a;sid=b"] {
         assert_eq!(redact(&format!("/reset/{secret}/confirm")), "/reset/*/confirm");
     }
+    assert_eq!(redact_path("/settings/aB3xK9pQ/abcdeFgh/oauth2/createOrder"), "/settings/*/*/oauth2/createOrder");
+    assert_eq!(redact("sendMail"), "sendMail");
 }
 
 #[test]

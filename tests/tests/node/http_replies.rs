@@ -42,7 +42,19 @@ async fn replies_are_compressed_on_request_except_for_secrets_and_streams() -> R
 async fn a_valid_traceparent_is_echoed() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-    for (sent, back) in [(parent, Some(parent)), ("nonsense", None)] {
+    let later_version = format!("cc{}-more", &parent[2..]);
+    let invalid = [
+        "nonsense".into(),
+        parent.to_uppercase(),
+        format!("{parent}-more"),
+        format!("ff{}", &parent[2..]),
+        format!("0{}", &parent[2..]),
+        parent.replace("-01", "-+1"),
+        parent.replace("b7ad6b7169203331", &"0".repeat(16)),
+        parent.replace("0af7651916cd43dd8448eb211c80319c", &"0".repeat(32)),
+    ];
+    let valid = [parent, &later_version].map(|sent| (sent, Some(sent)));
+    for (sent, back) in valid.into_iter().chain(invalid.iter().map(|sent| (sent.as_str(), None))) {
         let reply = node.caller().send("GET", "/v1/helloworld/Call", &[("traceparent", sent)], b"").await?;
         assert_eq!(reply.header("traceparent"), back);
     }

@@ -100,7 +100,7 @@ async fn a_slow_call_is_logged_with_its_account_but_without_its_payload() -> Res
     node.check_no_panic()
 }
 
-/// Accepts one request and answers it with `status`. Returns the request's headers and its first span.
+/// Accepts one request and answers it with `status`. Returns the request's headers and its spans.
 async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)> {
     let (mut stream, mut head) = (timeout(TIMEOUT, listener.accept()).await??.0, String::new());
     while !head.ends_with("\r\n\r\n") {
@@ -110,7 +110,7 @@ async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)>
     let mut body = vec![0; length.parse()?];
     stream.read_exact(&mut body).await?;
     stream.write_all(format!("HTTP/1.1 {status} So\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
-    Ok((head, serde_json::from_slice::<Value>(&body)?["resourceSpans"][0]["scopeSpans"][0]["spans"][0].take()))
+    Ok((head, serde_json::from_slice::<Value>(&body)?["resourceSpans"][0]["scopeSpans"][0]["spans"].take()))
 }
 
 #[tokio::test]
@@ -130,12 +130,52 @@ async fn spans_reach_a_collector_that_was_busy_at_first() -> Result<()> {
     call(1, "00").await?;
     call(2, "01").await?;
     for status in [503, 200] {
-        let (head, span) = collect(&collector, status).await?;
+        let (head, spans) = collect(&collector, status).await?;
+        let span = &spans[0];
         assert!(head.starts_with("post /v1/traces ") && head.contains("x-key: a b"), "{head}");
         assert_eq!(span["traceId"], format!("{:032x}", 2), "only the sampled trace must be exported");
         assert_eq!((&span["name"], &span["parentSpanId"]), (&json!("helloworld.Call"), &json!("00000000000000aa")));
     }
     call(3, "01").await?;
-    assert_eq!(collect(&collector, 200).await?.1["traceId"], format!("{:032x}", 3), "an accepted span was sent again");
+    assert_eq!(
+        collect(&collector, 200).await?.1[0]["traceId"],
+        format!("{:032x}", 3),
+        "an accepted span was sent again"
+    );
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_visit_is_exported_with_http_attributes_and_the_route_that_its_code_names() -> Result<()> {
+    let collector = TcpListener::bind("127.0.0.1:0").await?;
+    let setup = Setup::new(Verb::Start)?.arg(format!("--otlp-endpoint=http://{}", collector.local_addr()?));
+    let node = setup.arg("--traces-per-second=0").start().await?;
+    let source = "export default { fetch: ({ url }) =>
+        new Response('', { status: 201, headers: url.includes('orders') ? { 'Commons-Route': '/orders/:id' } : {} }) }";
+    let http = node.caller();
+    http.deploy("shop", source, json!({})).await?;
+    let described = http.call("/v1/function/Describe", &json!({"name": "shop"})).await?.done()?;
+    let (_, id) = described["function"]["url"].as_str().and_then(|url| url.split_once("/fn/")).context("no URL")?;
+    let parent = format!("00-{:032x}-00000000000000aa-01", 1);
+    for (path, name, shown, route) in [
+        ("orders/tea", "GET /orders/:id", "/orders/:id", Some("/orders/:id")),
+        ("reset/aB3xK9pQ", "GET function:shop", "/reset/*", None),
+    ] {
+        let reply = http.send("GET", &format!("/fn/{id}/{path}"), &[("traceparent", &parent)], b"").await?;
+        assert_eq!((reply.code, reply.header("commons-route")), (201, None));
+        let span = loop {
+            let spans: Vec<Value> = serde_json::from_value(collect(&collector, 200).await?.1)?;
+            if let Some(span) = spans.into_iter().find(|span| span["parentSpanId"] == "00000000000000aa") {
+                break span;
+            }
+        };
+        let attributes = span["attributes"].as_array().context("no attributes")?;
+        let value = |key: &str, kind: &str| attributes.iter().find(|it| it["key"] == key)?["value"][kind].as_str();
+        let texts = ["http.request.method", "url.path", "http.route"].map(|key| value(key, "stringValue"));
+        assert_eq!(span["name"], name);
+        assert_eq!(texts, [Some("GET"), Some(shown), route]);
+        assert_eq!(value("http.response.status_code", "intValue"), Some("201"));
+        assert!(!span.to_string().contains(path), "{span}");
+    }
     node.check_no_panic()
 }

@@ -182,6 +182,10 @@ impl Gateway for IngressGateway {
         Box::pin(async move { ingress?.access.check_grant(&account, &grant).await })
     }
 
+    fn trace_state(&self, account: &str, trace: [u8; 16]) -> Option<String> {
+        self.ingress().ok()?.calls.trace_states.get(wire::installation::host(account), trace)
+    }
+
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
         scopes::check_for_code(held, wanted, &self.ingress()?.catalogue)
     }

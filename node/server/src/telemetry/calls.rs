@@ -7,11 +7,12 @@ use super::api::EndpointLoad;
 use super::metrics::seconds;
 use super::recent::current_minute;
 use super::refusal;
+use super::trace_states::TraceStates;
 use super::{Labels, Settings};
 use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;
 use actors::lookup::LookupMap;
-use actors::requests::{Field, Rank, Record, redact};
+use actors::requests::{Field, Rank, Record, redact_path};
 use actors::ring::Ring;
 use actors::trace::{ABANDONED, Span, Tracer};
 use bytes::Bytes;
@@ -50,6 +51,7 @@ pub struct Calls {
     pub(super) tracer: Arc<Tracer>,
     /// Calls that were slow or failed. They are stored separately from other spans, so that they are retained longer.
     pub(super) slow: Ring<Span>,
+    pub(crate) trace_states: TraceStates,
     slow_from: Duration,
     sampled: PerSecond,
     asked: PerSecond,
@@ -89,6 +91,8 @@ pub struct Observed {
     /// Whether the error only represents a 4xx response from a user's function, which does not deserve a warning.
     is_refused_by_guest: bool,
     is_discarded: bool,
+    /// Whether the recorded path is the route that the code has named.
+    has_route: bool,
 }
 
 impl Default for Calls {
@@ -102,6 +106,7 @@ impl Calls {
         Calls {
             tracer,
             slow: Ring::new(SLOW_CALLS_KEPT),
+            trace_states: TraceStates::default(),
             slow_from: Duration::from_millis(settings.slow_call_ms),
             sampled: PerSecond::new(settings.traces_per_second),
             asked: PerSecond::new(ASKED_PER_SECOND),
@@ -161,6 +166,7 @@ impl Calls {
             ended: None,
             is_refused_by_guest: false,
             is_discarded: false,
+            has_route: false,
         }
     }
 
@@ -321,15 +327,17 @@ impl Observed {
     pub(crate) fn describe_visit(&mut self, name: &str, method: &str, path_and_query: &str) {
         self.record.set(Field::Target, name);
         self.record.set(Field::Method, method);
-        self.record.set(Field::Path, &redact(path_and_query.split('?').next().unwrap_or_default()));
+        self.record.set(Field::Path, &redact_path(path_and_query.split('?').next().unwrap_or_default()));
     }
 
     pub(crate) fn set_user(&mut self, id: &str) {
         self.record.set(Field::User, id);
     }
 
-    /// Records the status with which an app or a function has answered a visit.
-    pub(crate) fn responded(mut self, status: u16) {
+    /// Records the status with which an app or a function has answered a visit, and its route if it named one.
+    pub(crate) fn responded(mut self, status: u16, route: &str) {
+        self.record.set(Field::Path, route);
+        self.has_route = !route.is_empty();
         self.ended = Some((status, if status < 400 { "" } else { ERROR_STATUS }.into()));
     }
 
@@ -392,6 +400,7 @@ impl Drop for Observed {
         if is_logged || Flags::of(&self.record.context).is_sampled {
             let mut span = Span::of(&self.account, &self.record);
             span.attributes.extend(self.request_id.clone().map(|id| ("request_id", id)));
+            span.attributes.extend(self.has_route.then(|| ("route", self.record.get(Field::Path).to_string())));
             if is_logged {
                 self.log(&span, code);
                 calls.slow.push(Span { at_ingress: true, ..span.clone() });

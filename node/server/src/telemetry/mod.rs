@@ -19,6 +19,7 @@ mod recent;
 mod refusal;
 mod request_file;
 mod spans;
+mod trace_states;
 
 pub use calls::Calls;
 pub(crate) use calls::Observed;
@@ -26,6 +27,7 @@ pub(crate) use certificates::CertificateCheck;
 pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
 pub(crate) use request_file::RequestFile;
+pub(crate) use trace_states::TraceStates;
 
 use crate::accounts::api::RecentCallsRequest;
 use crate::assembly::Assembled;

@@ -7,6 +7,7 @@ use super::api::SpanInfo;
 use super::spans::shown;
 use crate::VERSION;
 use actors::trace::{Span, Tracer};
+use axum::http::uri::Authority;
 use node_egress::Reach;
 use percent_encoding::percent_decode_str;
 use prometheus_client::metrics::counter::Counter;
@@ -44,6 +45,7 @@ const FAILURES: [Reason; 12] = [
     reasons::STOPPING,
     reasons::STORAGE,
 ];
+const METHODS: [&str; 9] = ["CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "TRACE"];
 const KIND_INTERNAL: u8 = 1;
 const KIND_SERVER: u8 = 2;
 const KIND_CLIENT: u8 = 3;
@@ -158,8 +160,7 @@ fn retry_after(value: &str, now: SystemTime) -> Option<Duration> {
 
 /// Returns whether the node failed. OpenTelemetry does not count a server's refusal of a request, a 4xx, as an error.
 fn is_failure(span: &SpanInfo) -> bool {
-    let code = span.attributes.iter().find(|(name, _)| name.as_str() == "code");
-    match code.and_then(|(_, code)| code.parse::<u16>().ok()) {
+    match detail(span, "code").and_then(|code| code.parse::<u16>().ok()) {
         Some(code) => code >= 500,
         // The runtime's own steps have only the error reason.
         None => FAILURES.iter().any(|reason| reason.word == span.error),
@@ -187,17 +188,62 @@ fn document(spans: &[Span], cluster: ClusterId, node: NodeId) -> Value {
 fn span(span: &SpanInfo, kind: u8) -> Value {
     let own = span.attributes.iter().map(|(name, value)| attribute(&format!("commons.{name}"), value));
     let reason = (!span.error.is_empty()).then(|| attribute("commons.reason", &span.error));
+    let own = own.chain(standard_attributes(span, kind));
     json!({
         "traceId": span.trace,
         "spanId": span.span,
         "parentSpanId": span.parent,
-        "name": span.name,
+        "name": name(span),
         "kind": kind,
         "startTimeUnixNano": span.start.0.to_string(),
         "endTimeUnixNano": span.start.plus(Duration::from_micros(span.duration_us)).0.to_string(),
         "attributes": own.chain([attribute("commons.account", &span.account)]).chain(reason).collect::<Vec<_>>(),
         "status": if is_failure(span) { json!({"code": STATUS_ERROR, "message": span.error}) } else { json!({}) },
     })
+}
+
+fn detail<'a>(span: &'a SpanInfo, wanted: &str) -> Option<&'a str> {
+    span.attributes.iter().find(|(name, _)| name.as_str() == wanted).map(|(_, value)| value.as_str())
+}
+
+/// Names a visit by its method and its route, or else its app or function. Paths and made-up methods would give a
+/// collector too many names.
+fn name(span: &SpanInfo) -> String {
+    match (detail(span, "method"), detail(span, "route").or_else(|| detail(span, "target"))) {
+        (Some(method), Some(target)) if METHODS.contains(&method) => format!("{method} {target}"),
+        (Some(_), Some(target)) => format!("HTTP {target}"),
+        _ => span.name.clone(),
+    }
+}
+
+/// Returns the attributes of OpenTelemetry's semantic conventions: those of HTTP for a visit or a fetch, and those of
+/// RPC for a call of an endpoint, which can arrive over several protocols.
+fn standard_attributes(span: &SpanInfo, kind: u8) -> Vec<Value> {
+    let status = detail(span, "code").map(|code| integer("http.response.status_code", code));
+    let mut all = vec![];
+    if let Some(method) = detail(span, "method") {
+        all.push(attribute("http.request.method", if METHODS.contains(&method) { method } else { "_OTHER" }));
+        all.extend(detail(span, "path").map(|path| attribute("url.path", path)));
+        all.extend(detail(span, "route").map(|route| attribute("http.route", route)));
+        all.extend(status);
+    } else if kind == KIND_CLIENT {
+        if let Some(server) = detail(span, "name").and_then(|name| name.parse::<Authority>().ok()) {
+            all.push(attribute("server.address", server.host().trim_matches(['[', ']'])));
+            all.extend(server.port().map(|port| integer("server.port", port.as_str())));
+        }
+        // A fetch with an error got no response.
+        all.extend(status.filter(|_| span.error.is_empty()));
+    } else if let (KIND_SERVER, Some((service, endpoint))) = (kind, span.name.rsplit_once('.')) {
+        all.push(attribute("rpc.system", "commons"));
+        all.push(attribute("rpc.service", service));
+        all.push(attribute("rpc.method", endpoint));
+    }
+    all.extend(is_failure(span).then(|| attribute("error.type", detail(span, "code").unwrap_or(&span.error))));
+    all
+}
+
+fn integer(key: &str, digits: &str) -> Value {
+    json!({"key": key, "value": {"intValue": digits}})
 }
 
 fn attribute(key: &str, value: &str) -> Value {

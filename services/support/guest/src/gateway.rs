@@ -224,6 +224,11 @@ pub trait Gateway: Send + Sync {
     fn check_grant(&self, _account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String, Error>> {
         Box::pin(async move { Err(NOT_GRANTED.refuse(format!("this package lacks the grant {grant}"))) })
     }
+    /// Returns the `tracestate` header with which a request of this trace has reached this node.
+    #[doc(hidden)]
+    fn trace_state(&self, _account: &str, _trace: [u8; 16]) -> Option<String> {
+        None
+    }
     /// Fails unless every scope in `wanted` is valid and is covered by the scopes in `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }

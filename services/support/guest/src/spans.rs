@@ -1,9 +1,10 @@
 //! The spans of a guest's runs and fetches.
 
 use crate::gateway::SERVICES;
+use crate::resources::gateway;
 use futures::future::BoxFuture;
 use sdk::fetch::Streamed;
-use sdk::trace::{self, Kind, Span, Subject};
+use sdk::trace::{self, Flags, Kind, Span, Subject};
 use sdk::{Cx, Fetch, Result};
 
 /// Begins the span of a function or an app. A workflow's step has its own.
@@ -22,9 +23,20 @@ pub fn fetch<'a>(
 ) -> BoxFuture<'a, Result<Streamed>> {
     Box::pin(async move {
         let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &host, ..Subject::default() });
-        span.propagate(&mut fetch.headers);
+        propagate(cx, &span, &mut fetch.headers);
         let opened = send(fetch).await;
         span.end(opened.as_ref().map(|opened| opened.head.status), &[]);
         opened
     })
+}
+
+/// Adds the request's trace headers to a fetch. Code that sets one of them gets no `tracestate` from the request.
+fn propagate(cx: &Cx, span: &Span<'_>, headers: &mut Vec<(String, String)>) {
+    let has = |wanted: &str| headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    let context = span.context();
+    if Flags::of(&context).is_propagated && !has("traceparent") && !has("tracestate") {
+        let state = gateway(cx).ok().and_then(|gateway| gateway.trace_state(&cx.account(), context.trace));
+        headers.extend(state.map(|state| ("tracestate".into(), state)));
+    }
+    span.propagate(headers);
 }

@@ -75,7 +75,8 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
     for flags in ["", "00", "01"] {
         let sent = format!("00-{flags:a>32}-00000000000000aa-{flags}");
         let path = "/apps/shop/reset/canary0123456789abcdef?code=canary";
-        let reply = visitor.send("PUT", path, &[("traceparent", &sent)], b"canary").await?;
+        let reply = visitor.send("PUT", path, &[("traceparent", &sent), ("tracestate", "a=1, b=2")], b"canary").await?;
+        assert_eq!(reply.text().contains("tracestate: a=1,b=2\r"), !flags.is_empty());
         let id = id_of(&reply)?;
         assert_eq!([sent.contains(&id), reply.text().contains(&id)], [!flags.is_empty(); 2]);
         let below = |trace: &Value, names: &[&str]| find(trace, &[&["app.Visit", "app:shop"], names].concat()).cloned();

@@ -121,6 +121,7 @@ impl Admitted {
         // Scopes are checked before the body is read.
         let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
+        headers::keep_trace_state(&parts.headers, caller.host(), &ingress.calls.trace_states);
         let admit = || {
             let caller = caller.with_sender(headers::sender(&parts.headers)?);
             let request_id = headers::request_id(&parts.headers)?;

@@ -10,13 +10,6 @@ const ANY: HeaderValue = HeaderValue::from_static("*");
 const TRUE: HeaderValue = HeaderValue::from_static("true");
 const ORIGIN: HeaderValue = HeaderValue::from_static("Origin");
 const METHODS: HeaderValue = HeaderValue::from_static("POST, PATCH, GET, OPTIONS, PUT, DELETE");
-/// The request headers that pages may send: M3O's list, then those of Commons, tracing, files and MCP.
-const HEADERS: HeaderValue = HeaderValue::from_static(
-    "Accept, Content-Type, Content-Length, Accept-Encoding, X-CSRF-Token, Authorization, Micro-Namespace, \
-     Content-Encoding, Idempotency-Key, Commons-Timeout-Ms, Commons-Stale-Ok, Commons-Strict, traceparent, tracestate, \
-     baggage, Range, If-Range, If-Match, If-None-Match, Upload-Offset, Upload-Complete, \
-     MCP-Protocol-Version, Mcp-Method, Mcp-Name, Mcp-Session-Id, Last-Event-ID, Commons-Edition, Commons-Release",
-);
 /// The response headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "Commons-Outcome, Commons-Source, Commons-Stale, Commons-Idempotency-Kept-Seconds, Commons-Ignored-Fields, \
@@ -53,6 +46,8 @@ pub struct RequestInfo {
     pub is_preflight: bool,
     /// The value for `Access-Control-Allow-Origin`, or `None` if the origin is not allowed.
     origin: Option<HeaderValue>,
+    /// The headers for which a preflight asks. A page may send any.
+    requested: Vec<HeaderValue>,
     traceparent: Option<(HeaderName, HeaderValue)>,
 }
 
@@ -64,6 +59,7 @@ impl RequestInfo {
         RequestInfo {
             is_preflight: request.method() == Method::OPTIONS,
             origin: is_allowed.then_some(origin),
+            requested: request.headers().get_all(header::ACCESS_CONTROL_REQUEST_HEADERS).iter().cloned().collect(),
             traceparent: super::headers::echo_trace(request.headers()),
         }
     }
@@ -77,10 +73,13 @@ impl RequestInfo {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
         headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, TRUE);
         headers.insert(header::ACCESS_CONTROL_ALLOW_METHODS, METHODS);
-        headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, HEADERS);
         headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);
         if self.is_preflight {
             headers.insert(header::ACCESS_CONTROL_MAX_AGE, MAX_AGE);
+            headers.append(header::VARY, header::ACCESS_CONTROL_REQUEST_HEADERS.into());
+            for names in self.requested {
+                headers.append(header::ACCESS_CONTROL_ALLOW_HEADERS, names);
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Parses the request headers of a call, and sets the response headers that correspond to them.
 
 use crate::ingress::check_request_id;
+use crate::telemetry::TraceStates;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use sdk::screen::Sender;
@@ -31,6 +32,9 @@ pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-
 /// exceed 4 KiB in total.
 const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
+const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
+/// The response header in which an app or a function names the pattern of the path, such as `/orders/:id`.
+pub const ROUTE: HeaderName = HeaderName::from_static("commons-route");
 const TRACE_ID: HeaderName = HeaderName::from_static("commons-trace-id");
 
 /// Returns the token from `Authorization: Bearer TOKEN` or `Authorization: Basic base64(anything:TOKEN)`.
@@ -136,10 +140,23 @@ pub fn trace(headers: &HeaderMap) -> Trace {
 
 /// Returns the context in a valid `traceparent`, and whether it is marked as sampled.
 pub fn traceparent(headers: &HeaderMap) -> Option<(Trace, bool)> {
-    let mut parts = headers.get(TRACEPARENT)?.to_str().ok()?.split('-').skip(1);
+    let mut given = headers.get_all(TRACEPARENT).iter();
+    let mut parts = given.next()?.to_str().ok()?.split('-');
+    let [version] = hex(parts.next()?)?;
     let trace = Trace { trace: hex(parts.next()?)?, span: hex(parts.next()?)? };
     let [flags] = hex(parts.next()?)?;
-    Some((trace, flags & 1 == 1))
+    // Only later versions may have more fields.
+    let fits_version = version != 0xff && (version > 0 || parts.next().is_none());
+    let has_ids = trace.trace != [0; 16] && trace.span != [0; 8];
+    (fits_version && has_ids && given.next().is_none()).then_some((trace, flags & 1 == 1))
+}
+
+/// Keeps the `tracestate` of a request with a valid `traceparent`, for the fetches that the request causes.
+pub fn keep_trace_state(headers: &HeaderMap, account: &str, states: &TraceStates) {
+    if let Some((trace, _)) = traceparent(headers) {
+        let values = headers.get_all(TRACESTATE).into_iter().filter_map(|value| value.to_str().ok());
+        states.keep(account, trace.trace, values);
+    }
 }
 
 /// Gives a response the id under which its request can be found.
@@ -156,7 +173,7 @@ pub fn echo_trace(headers: &HeaderMap) -> Option<(HeaderName, HeaderValue)> {
 
 fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut out = [0; N];
-    if text.len() != 2 * N || !text.is_ascii() {
+    if text.len() != 2 * N || !text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')) {
         return None;
     }
     for (n, byte) in out.iter_mut().enumerate() {

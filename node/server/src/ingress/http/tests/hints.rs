@@ -45,12 +45,11 @@ async fn only_listed_origins_get_cors_headers() {
     let access = Access::with_token(TOKEN, "local").with_allowed_origins(vec!["https://app.example".into()]);
     let ingress = ingress(Fake::echo(), |ingress| ingress.access = access);
     for method in ["OPTIONS", "POST"] {
-        let from = async |origin| send(&ingress, request(method, "/mcp", &[("origin", origin)], "")).await;
+        let asked = ("access-control-request-headers", "mcp-protocol-version,mcp-method");
+        let from = async |origin| send(&ingress, request(method, "/mcp", &[("origin", origin), asked], "")).await;
         let reply = from("https://app.example").await;
         assert_eq!(reply.header("access-control-allow-origin"), "https://app.example");
-        for name in ["MCP-Protocol-Version", "Mcp-Method", "Mcp-Name", "tracestate", "Commons-Strict"] {
-            assert!(reply.header("access-control-allow-headers").contains(name), "{name}");
-        }
+        assert_eq!(reply.header("access-control-allow-headers") == asked.1, method == "OPTIONS");
         for origin in ["http://app.example", "https://app.example.other.example", "null"] {
             let reply = from(origin).await;
             assert_eq!((reply.header("access-control-allow-origin"), reply.header("vary")), ("", "Origin"));

@@ -270,12 +270,10 @@ async fn every_response_has_cors_headers() {
         (200, "", "http://a.example")
     );
     assert_eq!(reply.header("access-control-max-age"), "7200");
-    let allowed = reply.header("access-control-allow-headers");
-    let m3o = "Accept, Content-Type, Content-Length, Accept-Encoding, X-CSRF-Token, Authorization, Micro-Namespace";
-    assert!(allowed.starts_with(m3o), "{allowed}");
-    for ours in ["Content-Encoding", "Idempotency-Key", "Commons-Timeout-Ms", "Commons-Stale-Ok", "traceparent"] {
-        assert!(allowed[m3o.len()..].split(", ").any(|name| name == ours), "{ours}: {allowed}");
-    }
+    let asked = "authorization,micro-namespace,sentry-trace";
+    let headers = [("access-control-request-headers", asked)];
+    let reply = send(&server, request("OPTIONS", "/v1/demo/Credit", &headers, "")).await;
+    assert_eq!(reply.header("access-control-allow-headers"), asked);
     let reply = send(&server, request("GET", "/nowhere", &[], "")).await;
     assert_eq!((reply.code, reply.header("access-control-allow-origin")), (404, "*"));
     assert_eq!(reply.header("access-control-allow-methods"), "POST, PATCH, GET, OPTIONS, PUT, DELETE");

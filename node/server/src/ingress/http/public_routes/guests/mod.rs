@@ -123,12 +123,14 @@ pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, owned: Option<Owned>
 
 pub(super) async fn answer(ingress: Arc<IngressState>, target: Target, parts: Parts, body: Body) -> Response {
     let (mut body, mut observed) = (Some(Unserved::Arriving(body)), None);
-    let served = resolve_and_serve(&ingress, &target, &parts, &mut body, &mut observed).await;
+    let mut served = resolve_and_serve(&ingress, &target, &parts, &mut body, &mut observed).await;
     if let Some(Unserved::Arriving(body)) = body {
         files::put::drain(body);
     }
+    let route = served.as_mut().ok().and_then(|response| response.headers_mut().remove(headers::ROUTE));
+    let route = route.as_ref().and_then(|route| route.to_str().ok()).unwrap_or_default();
     match (observed, &served) {
-        (Some(observed), Ok(response)) => observed.responded(response.status().as_u16()),
+        (Some(observed), Ok(response)) => observed.responded(response.status().as_u16(), route),
         (Some(observed), Err(error)) => observed.end(Some(error), &FailedAt::default()),
         (None, _) => {}
     }
@@ -212,6 +214,7 @@ async fn serve(
     }
     let (asked, deadline) = (headers::trace(&parts.headers), Instant::now() + TIME);
     let observed = observed.insert(ingress.calls.observe(&route.visit.endpoint, &caller, asked, deadline));
+    headers::keep_trace_state(&parts.headers, caller.host(), &ingress.calls.trace_states);
     observed.describe_visit(&owned.name, parts.method.as_str(), rest);
     observed.set_user(user.as_ref().map_or("", |user| user.id.as_str()));
     let (trace, can_stream) = (observed.context(format), format >= Format::V5);
