@@ -1,6 +1,7 @@
 //! TLS connections to a cluster, verified against the cluster's CA certificate or, for a URL, as browsers do.
 
 use crate::Error;
+use crate::tunnel::Transport;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::pem::PemObject;
@@ -58,7 +59,7 @@ impl Tls {
 }
 
 /// Performs the handshake with an HTTPS server. It trusts the CA certificates of `given`, or else the public ones.
-pub async fn https(given: Option<&Tls>, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+pub async fn https<S: Transport>(given: Option<&Tls>, host: &str, stream: S) -> io::Result<TlsStream<S>> {
     let (roots, trusted) = match given {
         Some(tls) => (tls.roots.clone(), "the given CA certificate"),
         None => (Arc::new(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() }), "the public CAs"),

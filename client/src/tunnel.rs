@@ -2,12 +2,24 @@
 //! it. The binary messages in each direction form one stream of bytes, and their boundaries mean nothing.
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{SinkExt, StreamExt};
+use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream};
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
+
+/// A connection that can carry the WebSocket.
+pub trait Transport: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send + 'static> Transport for S {}
+
+/// A connection that a proxy is opening.
+pub type Proxied = BoxFuture<'static, std::io::Result<Box<dyn Transport>>>;
+
+/// Connects to a `HOST:PORT` through the proxy for it, if there is one. The CLI sets this from its environment.
+pub static PROXY: OnceLock<fn(String) -> Option<Proxied>> = OnceLock::new();
 
 /// The path of the WebSocket.
 pub const PATH: &str = "/v1/_/rpc";

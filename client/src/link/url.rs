@@ -1,15 +1,23 @@
 //! Connects to a node by its URL, through a [tunnel](crate::tunnel).
 
-use super::socket::Socket;
-use super::{dial, is_loopback};
+use super::{CONNECT_TIMEOUT, dial, is_loopback};
 use crate::tls::{self, Tls};
+use crate::tunnel::Transport;
 use crate::{Error, tunnel};
+use futures::future::{FutureExt, select_ok};
 use std::io;
+use std::time::Duration;
 use tokio::io::DuplexStream;
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::handshake::client::Request;
 use tokio_tungstenite::tungstenite::http::{HeaderValue, Uri, header};
 use tokio_tungstenite::{client_async, tungstenite};
+
+/// How long only the proxy is tried.
+const PROXY_HEAD_START: Duration = Duration::from_secs(1);
+/// A direct attempt ends this much before the time limit, so that the proxy's refusal can still be reported.
+const REPORT_MARGIN: Duration = Duration::from_millis(100);
 
 /// Returns whether an address is a URL, and not the `HOST:PORT` of an RPC listener.
 pub fn is_url(address: &str) -> bool {
@@ -50,16 +58,33 @@ impl Target {
         Ok(Target { host: host.into(), port, is_secure, request })
     }
 
+    /// Prefers the proxy, if there is one. Release 0.1.3 ignored it, so a node that it cannot reach is called directly.
     pub async fn connect(self, tls: Option<&Tls>) -> io::Result<DuplexStream> {
-        let stream = dial(&format!("{}:{}", self.host, self.port)).await?;
+        let server = format!("{}:{}", self.host, self.port);
+        let direct = async { self.open(tls, dial(&server).await?).await }.boxed();
+        let proxy = tunnel::PROXY.get().filter(|_| !is_loopback(&server));
+        let Some(opening) = proxy.and_then(|open| open(server.clone())) else { return direct.await };
+        let mut proxied = async { self.open(tls, opening.await?).await }.boxed();
+        let report_at = Instant::now() + CONNECT_TIMEOUT - REPORT_MARGIN;
+        match timeout(PROXY_HEAD_START, &mut proxied).await {
+            Ok(Ok(stream)) => Ok(stream),
+            Ok(Err(refusal)) => {
+                let opened = timeout_at(report_at, direct).await.unwrap_or_else(|late| Err(late.into()));
+                opened.map_err(|why| io::Error::other(format!("through HTTPS_PROXY: {refusal}; directly: {why}")))
+            }
+            Err(_) => select_ok([proxied, direct]).await.map(|(stream, _)| stream),
+        }
+    }
+
+    async fn open(&self, tls: Option<&Tls>, stream: impl Transport) -> io::Result<DuplexStream> {
         match self.is_secure {
-            true => upgrade(self.request, tls::https(tls, &self.host, stream).await?).await,
-            false => upgrade(self.request, stream).await,
+            true => upgrade(self.request.clone(), tls::https(tls, &self.host, stream).await?).await,
+            false => upgrade(self.request.clone(), stream).await,
         }
     }
 }
 
-async fn upgrade(request: Request, stream: impl Socket) -> io::Result<DuplexStream> {
+async fn upgrade(request: Request, stream: impl Transport) -> io::Result<DuplexStream> {
     let (socket, _) = client_async(request, stream).await.map_err(|error| match error {
         tungstenite::Error::Http(response) => {
             io::Error::other(format!("it answered {} instead of opening a WebSocket", response.status()))

@@ -11,6 +11,7 @@ use super::local_nodes::{self, LocalNode};
 use super::spinner::Spinner;
 use clap::{Args, Subcommand};
 use client::Client;
+use client::tunnel::{PROXY, Proxied, Transport};
 use cluster::trust::file as secrets;
 use node_server::bootstrap::{secret_source, token};
 use std::path::{Path, PathBuf};
@@ -166,6 +167,15 @@ impl ConnectArgs {
         }
         config.get(name).cloned().map(Some)
     }
+}
+
+/// Makes the connections of this process to nodes' URLs follow `HTTPS_PROXY`.
+pub fn use_https_proxy() {
+    fn open(server: String) -> Option<Proxied> {
+        let opening = node_egress::through_https_proxy(server)?;
+        Some(Box::pin(async { Ok(Box::new(opening.await?) as Box<dyn Transport>) }))
+    }
+    let _ = PROXY.set(open);
 }
 
 fn token_of(context: &Context) -> Result<String, Failure> {

@@ -84,6 +84,7 @@ pub fn usage_error(message: String) -> ExitCode {
 /// Runs the command that the process's arguments name, with the services of `linked`.
 pub fn main(linked: Linked) -> ExitCode {
     linked::register(linked);
+    connect::use_https_proxy();
     complete::answer_shell();
     let words = fields::shielded(std::env::args_os());
     // clap prints the help and usage errors itself, and exits with 0 or 2.

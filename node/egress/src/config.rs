@@ -2,7 +2,7 @@
 
 use crate::permits::{SCRIPTS, lock};
 use crate::pool::{IDLE_PER_SERVER, Pool};
-use crate::proxy::{Bypass, Proxy};
+use crate::proxy::{HostList, Proxy};
 use sdk::Result;
 use sdk::fetch::Host;
 use sdk::settings::{NOT_CONFIGURED, Setting, Settings};
@@ -38,7 +38,13 @@ static NO_PROXY: Setting = Setting::text(
      includes its subdomains.",
 )
 .default("localhost, 127.0.0.0/8, ::1")
-.validated(|list| Bypass::parse(list).map(drop));
+.validated(|list| HostList::parse(list).map(drop));
+static PROXY_BY_NAME: Setting = Setting::text(
+    "outbound.proxy_by_name",
+    "The domains for which outbound.proxy is given the name instead of the checked address, separated by commas, or * \
+     for all. The proxy resolves these names again, so it must refuse private addresses itself.",
+)
+.validated(|list| HostList::parse(list).map(drop));
 static CONTACT: Setting = Setting::text(
     "outbound.contact",
     "The operator's email address or URL, which is sent in the User-Agent header. Wikimedia and OpenStreetMap limit \
@@ -57,7 +63,7 @@ static SCRIPT_CONNECTIONS: Setting = Setting::number(
 
 /// Returns the declarations of the `outbound.*` settings.
 pub fn settings() -> Vec<&'static Setting> {
-    vec![&CA, &CONTACT, &NO_PROXY, &PROXY, &SCRIPT_CONNECTIONS]
+    vec![&CA, &CONTACT, &NO_PROXY, &PROXY, &PROXY_BY_NAME, &SCRIPT_CONNECTIONS]
 }
 
 /// The certificate authorities that a client trusts whatever the settings are.
@@ -101,19 +107,20 @@ impl Trust {
 /// One version of the settings. It owns the connection pool, so pooled connections are not reused after the proxy or
 /// the root certificates have changed.
 pub(crate) struct Config {
-    values: [Option<String>; 4],
+    values: [Option<String>; 5],
     pub agent: String,
     pub roots: Arc<RootCertStore>,
     pub private_roots: Vec<CertificateDer<'static>>,
     pub tls: TlsConnector,
     pub pool: Pool,
     proxy: Option<Proxy>,
-    bypass: Bypass,
+    bypass: HostList,
+    by_name: HostList,
 }
 
 impl Config {
-    fn parse(values: [Option<String>; 4], trust: &Trust, pool: Pool) -> Result<Config, String> {
-        let [ca, contact, no_proxy, proxy] = values.each_ref().map(Option::as_deref);
+    fn parse(values: [Option<String>; 5], trust: &Trust, pool: Pool) -> Result<Config, String> {
+        let [ca, contact, no_proxy, proxy, by_name] = values.each_ref().map(Option::as_deref);
         let mut private_roots = trust.private.clone();
         private_roots.extend(ca.map(certificates).transpose()?.unwrap_or_default());
         let mut roots = trust.public.clone();
@@ -127,7 +134,8 @@ impl Config {
         Ok(Config {
             agent: contact.map_or(Ok(AGENT.into()), agent)?,
             proxy: proxy.map(Proxy::parse).transpose()?,
-            bypass: Bypass::parse(no_proxy.unwrap_or_default())?,
+            bypass: HostList::parse(no_proxy.unwrap_or_default())?,
+            by_name: HostList::parse(by_name.unwrap_or_default())?,
             tls: TlsConnector::from(Arc::new(tls)),
             pool,
             roots,
@@ -139,6 +147,11 @@ impl Config {
     /// Returns the cluster's proxy, unless this host is exempt from it.
     pub(crate) fn proxy_for(&self, host: &Host) -> Option<&Proxy> {
         self.proxy.as_ref().filter(|_| !self.bypass.matches(host))
+    }
+
+    /// Returns whether `proxy` is the cluster's, and the operator trusts it to resolve this host.
+    pub(crate) fn passes_name(&self, proxy: &Proxy, host: &Host) -> bool {
+        self.proxy.as_ref().is_some_and(|own| std::ptr::eq(own, proxy)) && self.by_name.matches(host)
     }
 }
 
@@ -182,7 +195,8 @@ impl Configs {
             tokio::time::sleep(PENDING_WAITS.1).await;
         }
         let get = |setting| self.settings.get(setting);
-        let values = [get(&CA)?, get(&CONTACT)?, get(&NO_PROXY)?, get(&PROXY)?.filter(|_| self.uses_proxy)];
+        let proxy = get(&PROXY)?.filter(|_| self.uses_proxy);
+        let values = [get(&CA)?, get(&CONTACT)?, get(&NO_PROXY)?, proxy, get(&PROXY_BY_NAME)?];
         let mut latest = lock(&self.latest);
         if let Some(config) = latest.as_ref().filter(|config| config.values == values) {
             return Ok(config.clone());

@@ -157,6 +157,13 @@ impl Client {
             // A network with a proxy often cannot resolve external names, so the proxy resolves the names that the
             // operator configured.
             (ChosenBy::Operator, Host::Name(name)) => vec![format!("{name}:{}", target.port)],
+            (ChosenBy::Caller, Host::Name(name)) if config.passes_name(proxy, target.host) => {
+                // The guard still refuses a name whose forbidden address this node can see.
+                if let Err(DialError::Refused(error)) = self.addresses(target).await {
+                    return Err(error.into());
+                }
+                vec![format!("{name}:{}", target.port)]
+            }
             _ => self.addresses(target).await?.iter().map(SocketAddr::to_string).collect(),
         };
         let mut failure = io::Error::other("the name has no address");

@@ -68,18 +68,18 @@ impl Proxy {
     }
 }
 
-/// The hosts that are called without the cluster's proxy.
+/// A list of hosts, such as those that are called without the cluster's proxy.
 #[derive(Default)]
-pub(crate) struct Bypass {
+pub(crate) struct HostList {
     has_all: bool,
     domains: Vec<String>,
     ranges: Vec<IpNet>,
 }
 
-impl Bypass {
+impl HostList {
     /// Parses a list in the usual form of the `NO_PROXY` variable.
-    pub(crate) fn parse(list: &str) -> Result<Bypass, String> {
-        let mut bypass = Bypass::default();
+    pub(crate) fn parse(list: &str) -> Result<HostList, String> {
+        let mut bypass = HostList::default();
         for entry in list.split(|c: char| c == ',' || c.is_whitespace()).filter(|entry| !entry.is_empty()) {
             let address = entry.trim_matches(['[', ']']).parse::<IpAddr>().ok().map(IpNet::from);
             let domain = entry.trim_start_matches("*.").trim_matches('.').to_ascii_lowercase();
@@ -115,12 +115,12 @@ mod tests {
 
     #[test]
     fn the_bypass_list_matches_domains_and_ranges() {
-        let bypass = Bypass::parse("Corp.Test, .lan.test,*.a.test 10.0.0.0/8,\n[::1]").unwrap();
+        let bypass = HostList::parse("Corp.Test, .lan.test,*.a.test 10.0.0.0/8,\n[::1]").unwrap();
         let matches = |host: &&str| bypass.matches(&Url::parse(&format!("http://{host}/")).unwrap().host);
         assert!(["corp.test", "x.corp.test.", "lan.test", "b.a.test", "10.1.2.3", "[::1]"].iter().all(matches));
         assert!(!["notcorp.test", "corp.test.evil.test", "11.0.0.1", "[::2]"].iter().any(matches));
         for invalid in ["a.test:80", "http://a.test", "10.0.0.0/33"] {
-            assert!(Bypass::parse(invalid).is_err(), "{invalid}");
+            assert!(HostList::parse(invalid).is_err(), "{invalid}");
         }
     }
 

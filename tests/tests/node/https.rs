@@ -4,11 +4,11 @@ use anyhow::Result;
 use rcgen::{CertifiedKey, KeyPair};
 use serde_json::json;
 use std::fs;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use tests::{Node, Setup, Verb, cli, wait};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
@@ -141,5 +141,59 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
 async fn a_key_that_does_not_match_the_certificate_prevents_a_start() -> Result<()> {
     let exit = spawn(&pair()?, &pair()?)?.ended(TIMEOUT).await?;
     assert!(!exit.status.success() && exit.stderr.contains("does not match --tls-cert"), "{}", exit.stderr);
+    Ok(())
+}
+
+/// Starts a proxy that connects the user `ann` to the node. Returns its address and the requests that it gets.
+async fn proxy_to(node: &Node) -> Result<(String, mpsc::Receiver<String>)> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let (address, target) = (listener.local_addr()?.to_string(), node.http());
+    let (sender, requests) = mpsc::channel();
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            let mut head = String::new();
+            while !head.ends_with("\r\n\r\n") {
+                head.push(stream.read_u8().await?.into());
+            }
+            sender.send(head.clone())?;
+            if head.contains("Basic YW5uOnB3") {
+                let mut server = TcpStream::connect(target).await?;
+                stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
+                tokio::spawn(async move { tokio::io::copy_bidirectional(&mut stream, &mut server).await });
+            } else {
+                stream.write_all(b"HTTP/1.1 403 No\r\n\r\n").await?;
+            }
+        }
+        anyhow::Ok(())
+    });
+    Ok((address, requests))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cli_uses_https_proxy_and_still_reaches_the_nodes_that_it_reached_without() -> Result<()> {
+    // The CLI takes this form of the loopback address for another machine, and needs no DNS for it.
+    let mapped = "::ffff:7f00:1";
+    let keys = rcgen::generate_simple_self_signed(["localhost", mapped].map(String::from))?;
+    let node = spawn(&keys, &keys)?;
+    ready(&node, &keys).await?;
+    let (proxy, requests) = proxy_to(&node).await?;
+    let silent = TcpListener::bind("127.0.0.1:0").await?;
+    let (ca, token) = (node.setup.folder().join("cert").display().to_string(), node.token().unwrap_or_default());
+    let remote = format!("[{mapped}]:{}", node.http().port());
+    let working = format!("http://ann:pw@{proxy}");
+    for (server, proxy, exempt, is_asked) in [
+        (&format!("localhost:{}", node.http().port()), &working, "a.test", false),
+        (&remote, &working, "a.test,127.0.0.0/8", false),
+        (&remote, &"socks5://".to_string(), "a.test", false),
+        (&format!("[{mapped}]:{}", silent.local_addr()?.port()), &working, "a.test", true),
+        (&remote, &proxy, "a.test", true),
+    ] {
+        let env = vec![("https_proxy", "".into()), ("HTTPS_PROXY", proxy.into()), ("no_proxy", exempt.into())];
+        let url = format!("https://{server}");
+        let done = cli::commons_in(env, ["--node", &url, "--token", &token, "--ca", &ca, "token", "whoami"])?;
+        assert_eq!(done.code, Some(0), "{server} {proxy}: {done:?}");
+        let request = requests.recv_timeout(if is_asked { TIMEOUT } else { Duration::ZERO }).unwrap_or_default();
+        assert_eq!(request.starts_with(&format!("CONNECT {server} ")), is_asked, "{server} {proxy}: {request}");
+    }
     Ok(())
 }

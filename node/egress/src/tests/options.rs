@@ -192,6 +192,24 @@ async fn a_proxy_gets_the_checked_address_and_its_credentials_are_not_forwarded(
 }
 
 #[tokio::test]
+async fn the_clusters_proxy_gets_the_listed_names_unless_the_guard_refuses_them() {
+    let server = Server::start(|_| (ok(""), Behind::Waits)).await;
+    let (proxy, port) = (proxy_to(&server).await, server.port());
+    let (guarded, node) = (Node::new(Reach::Public), Node::new(Reach::Private));
+    for node in [&guarded, &node] {
+        node.set(&[("outbound.proxy", &proxy.url("")), ("outbound.proxy_by_name", "one.test")]);
+    }
+    let url = |host: &str| format!("http://{host}:{port}/");
+    assert_eq!(word(&guarded.get(url("one.test"), FetchOptions::default()).await).0, "forbidden_address");
+    node.get(url("one.test"), FetchOptions::default()).await.unwrap();
+    node.get(url("two.test"), FetchOptions::default()).await.unwrap();
+    node.get(url("one.test"), FetchOptions::default().proxy(proxy.url(""), Some("Bearer t".into()))).await.unwrap();
+    let received = proxy.received();
+    let hosts: Vec<_> = received.iter().filter_map(|request| request.split([' ', ':']).nth(1)).collect();
+    assert_eq!(hosts, ["one.test", "127.0.0.1", "127.0.0.1"]);
+}
+
+#[tokio::test]
 async fn a_proxy_that_refuses_is_not_bypassed() {
     let server = Server::start(|_| (ok(""), Behind::Waits)).await;
     let proxy = Server::start(|_| ("HTTP/1.1 407 No\r\n\r\n".into(), Behind::Closes)).await;
