@@ -23,6 +23,7 @@ mod describe;
 pub mod dev;
 mod edition;
 mod env;
+mod exposure;
 mod failure;
 mod fault_test;
 mod fields;

@@ -8,7 +8,7 @@ import { badge, button, card, codeBlock, copyButton, dialog, field, heading, inp
 
 const DAY = 86_400;
 const LIFETIMES = [[3600, "In an hour"], [DAY, "In a day"], [30 * DAY, "In 30 days"], [365 * DAY, "In a year"], [0, "When my token expires, if it does"]];
-const SCOPES = "Separated by spaces: `wallet:read`, `wallet:Debit`, `wallet:*`, `*:read`, `*` for every service, `account:*` for tokens, `admin`.";
+const SCOPES = "Separated by spaces: `wallet:read`, `wallet:Debit`, `wallet:*`, `*:view` for harmless reads, `*:read` (which includes secrets), `*` for every service, `account:*` for tokens, `admin`.";
 
 export function tokens({ signal, caller }) {
   return [heading("Tokens", `Access tokens of the account \`${caller.account}\`. Give each program its own token.`), tokenCard(signal, caller.account)];
@@ -41,7 +41,7 @@ function create(account, created) {
     title: `New token for ${account}`, action: "Create",
     content: [
       field("Description", input({ name: "description", placeholder: "What the token is for" })),
-      field("Scopes", input({ name: "scopes", value: "*:read", required: true }), SCOPES),
+      field("Scopes", input({ name: "scopes", value: "*:view", required: true }), SCOPES),
       field("Expires", select(LIFETIMES, { name: "ttl", value: 30 * DAY })),
     ],
     submit: (values) => request("account/CreateToken", { ...values, account }, created),

@@ -39,6 +39,7 @@ mod parked;
 mod pauses;
 mod people;
 mod pictures;
+mod privilege;
 mod programs;
 mod projects;
 mod public;

@@ -4,6 +4,7 @@ use super::account::moment;
 use super::{ask, show, table};
 use crate::connect::ConnectArgs;
 use crate::describe;
+use crate::exposure;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use node_server::accounts::api::{
@@ -25,7 +26,8 @@ pub struct Tokens {
 enum Verb {
     /// Create a token, which is printed only once: commons token create --account acme --scope wallet:read,cache
     Create {
-        /// What the token may call: SERVICE, SERVICE:read, SERVICE:write or SERVICE:Endpoint. `*` is every service,
+        /// What the token may call: SERVICE, SERVICE:view (harmless reads), SERVICE:read,
+        /// SERVICE:write or SERVICE:Endpoint. `*` is every service,
         /// `account` allows managing tokens, and `admin` allows everything
         #[arg(long, required = true, value_delimiter = ',')]
         scope: Vec<String>,
@@ -62,6 +64,17 @@ async fn warn_of_unknown_installations(target: &ConnectArgs, scopes: &[String]) 
     Ok(())
 }
 
+fn warn_of_exposure(scopes: &[String]) {
+    exposure::warnings("this token", scopes).iter().for_each(|warning| output::remark(warning));
+    for scope in scopes {
+        if let Some(service) = scope.strip_suffix(":read")
+            && !exposure::warnings(scope, std::slice::from_ref(scope)).is_empty()
+        {
+            output::remark(&format!("for harmless reads only, use {service}:view instead of {scope}"));
+        }
+    }
+}
+
 /// `commons token …`.
 pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Result<(), Failure> {
     let (client, account) = (target.connect().await?, asked.account.unwrap_or_default());
@@ -82,6 +95,10 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
             } else {
                 ask(&client, &CreateTokenRequest { account, description, scopes: scope, ttl, by: None }).await?
             };
+            // End users reach only their own data, whatever the scopes are.
+            if !publishable {
+                warn_of_exposure(&made.token.scopes);
+            }
             if format == Format::Table {
                 output::remark(&format!("created token {}; save it now, it cannot be shown again", made.token.id));
             }

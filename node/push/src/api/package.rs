@@ -5,6 +5,7 @@ use crate::document::{Document, Map, to_value};
 use crate::model::snapshot::Compatibility;
 use crate::model::spec::Interface;
 use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::BTreeSet;
 
 pub const READ: Query<ByName, StoredInstallation> = query("package.Read");
 pub const LIST: Query<Nothing, serde::de::IgnoredAny> = query("package.List");
@@ -34,6 +35,8 @@ pub struct InstallationState {
     pub grants: Vec<String>,
     #[serde(default)]
     pub project: bool,
+    #[serde(default)]
+    pub secrets: BTreeSet<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -50,6 +53,8 @@ pub struct Install {
     breaking: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     project: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    secrets: Option<BTreeSet<String>>,
 }
 
 #[derive(Serialize)]
@@ -62,12 +67,24 @@ pub struct DryRun {
 impl Install {
     /// The planner decides on breaking changes under the account's lock, so the cluster need not.
     pub fn new(name: &str, interface: &Interface, grants: Option<Vec<String>>) -> Install {
-        Install { name: name.into(), interface: interface.clone(), grants, breaking: true, project: false }
+        Install {
+            name: name.into(),
+            interface: interface.clone(),
+            grants,
+            breaking: true,
+            project: false,
+            secrets: None,
+        }
     }
 
     /// Returns the request that prepares a project's own endpoints.
     pub fn of_project(name: &str, interface: &Interface) -> Install {
         Install { project: true, ..Install::new(name, interface, None) }
+    }
+
+    /// Replaces the keys of the host's secrets that the installation may read, unless they are `None`.
+    pub fn secrets(self, secrets: Option<BTreeSet<String>>) -> Install {
+        Install { secrets, ..self }
     }
 
     pub fn dry_run(self) -> DryRun {

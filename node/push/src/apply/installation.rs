@@ -1,4 +1,4 @@
-//! Sets the grants, the copies of secrets and the interface of an installation.
+//! Sets the grants, the secrets and the interface of an installation.
 
 use super::store;
 use crate::api::calls::Writer;
@@ -6,12 +6,15 @@ use crate::api::package::{self, Install};
 use crate::error::Result;
 use crate::fetch::{self, stored};
 use crate::model::notes::Declared;
+use crate::model::snapshot::HostSecrets;
 use crate::model::spec::as_set;
 use crate::model::step::{Entry, Step};
+use std::collections::BTreeSet;
 
-fn grant(api: &Writer, entry: &mut Entry, grants: Vec<String>) -> Result<()> {
-    if entry.old().installation().grants.typed() != Some(&grants) {
-        api.write(package::PREPARE, Install::new(&entry.name[0], &entry.spec.installation().interface, Some(grants)))?;
+fn grant(api: &Writer, entry: &mut Entry, grants: Vec<String>, secrets: Option<BTreeSet<String>>) -> Result<()> {
+    if entry.old().installation().grants.typed() != Some(&grants) || secrets.is_some() {
+        let request = Install::new(&entry.name[0], &entry.spec.installation().interface, Some(grants));
+        api.write(package::PREPARE, request.secrets(secrets))?;
         entry.live = fetch::entries::installation(api, &entry.name[0])?;
     }
     Ok(())
@@ -24,9 +27,10 @@ pub fn open(api: &Writer, entry: &mut Entry, declared: &Declared) -> Result<()> 
         store::note(api, &entry.note)?;
     }
     let both = as_set([entry.old(), &entry.spec].into_iter().flat_map(|spec| spec.installation().grants.iter()));
-    grant(api, entry, both)?;
+    let HostSecrets { given, wanted, copied } = stored::host_secrets(api, &entry.name[0], &declared.secrets)?;
+    grant(api, entry, both, (!wanted.is_subset(&given)).then(|| &given | &wanted))?;
     let inside = api.inside(&entry.name[0]);
-    for (key, original) in declared.secrets.iter() {
+    for (key, original) in &copied {
         if let Some(value) = stored::value(api, original)? {
             store::value(&inside, key, &value)?;
         }
@@ -40,7 +44,7 @@ pub fn activate(api: &Writer, entry: &mut Entry) -> Result<()> {
     if entry.old().installation().interface != new.interface || entry.live.iter().any(|live| live.problem.is_some()) {
         api.write(package::ACTIVATE, Install::new(&entry.name[0], &new.interface, None))?;
     }
-    grant(api, entry, new.grants.cloned())
+    grant(api, entry, new.grants.cloned(), None)
 }
 
 /// Creates a project's own endpoints, or switches their interface.
@@ -53,6 +57,13 @@ pub fn set_api(api: &Writer, entry: &Entry) -> Result<()> {
     api.write(package::ACTIVATE, Install::new(name, interface, None)).map(drop)
 }
 
-pub fn delete_unused_copies(inside: &Writer, step: &Step) -> Result<()> {
-    stored::unused_copies(inside, &step.declared.secrets)?.iter().try_for_each(|key| store::delete(inside, key))
+/// Takes away the secrets that only the old code had, and deletes the copies that references have replaced.
+pub fn withdraw_unused_secrets(api: &Writer, step: &mut Step) -> Result<()> {
+    let HostSecrets { given, wanted, copied } = stored::host_secrets(api, &step.entry.name[0], &step.declared.secrets)?;
+    if given != wanted {
+        let grants = step.entry.spec.installation().grants.cloned();
+        grant(api, &mut step.entry, grants, Some(wanted))?;
+    }
+    let inside = api.inside(&step.entry.name[0]);
+    stored::unused_copies(&inside, &copied)?.iter().try_for_each(|key| store::delete(&inside, key))
 }

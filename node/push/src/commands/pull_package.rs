@@ -6,12 +6,11 @@ use crate::document::{Document, Field, Map, to_value};
 use crate::model::file::ServiceOptions;
 use crate::model::kind::Kind;
 use crate::model::notes::Declared;
-use crate::model::package::COPY_PREFIX;
 use crate::model::spec::{Installation, Interface, Spec};
 use crate::model::step::Entry;
 use crate::model::trigger::function_name;
 use crate::model::{diff, render};
-use service_package::{MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, project_of};
+use service_package::{HOST_SECRET_PREFIX, MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, project_of};
 use service_support_guest::settings::SECRET_PREFIX;
 
 /// Gives `entry` the keys of `[services.NAME]`, and takes `main` and the shared variables out of the `inner` entries.
@@ -36,7 +35,8 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
     let mut installers = Map::new();
     for name in declared.variables.iter() {
         let value = env.insert(name.clone(), String::new().into()).unwrap_or_default();
-        installers.insert(name.clone(), value.replacen(&format!("{SECRET_PREFIX}{COPY_PREFIX}"), SECRET_PREFIX, 1));
+        installers
+            .insert(name.clone(), value.replacen(&format!("{SECRET_PREFIX}{HOST_SECRET_PREFIX}"), SECRET_PREFIX, 1));
     }
     let Installation { interface, grants, .. } = entry.old().installation().clone();
     let origin = Declared { variables: Field::default(), secrets: Field::default(), ..declared.clone() };

@@ -121,8 +121,9 @@ impl Fetcher<'_> {
         self.add_inside(host, name, &copies, |fetcher, inside| {
             fetcher.add_project(&mut inside.account, &source.configured(settings))?;
             if is_live {
-                inside.unused_copies = stored::unused_copies(fetcher.api, &copies)?;
-                for key in copies.keys() {
+                inside.host_secrets = stored::host_secrets(self.api, name, &copies)?;
+                inside.unused_copies = stored::unused_copies(fetcher.api, &inside.host_secrets.copied)?;
+                for key in inside.host_secrets.copied.keys() {
                     inside.copies.extend(stored::value(fetcher.api, key)?.map(|value| (key.clone(), value)));
                 }
             }

@@ -2,7 +2,9 @@
 
 use crate::api::calls::Reader;
 use crate::api::code::{self, CopyPath, FileReply};
+use crate::api::endpoint::Nothing;
 use crate::api::secret;
+use crate::api::{package, tokens};
 use crate::document::Map;
 use crate::error::{Error, Result};
 use crate::model::archive::{self, Files};
@@ -10,9 +12,11 @@ use crate::model::earlier::Earlier;
 use crate::model::file::File;
 use crate::model::history::{self, History, Release};
 use crate::model::notes::{self, ArchiveCopy, Note, Stored, Versioned, digest};
-use crate::model::package::COPY_PREFIX;
 use crate::model::secrets::Secret;
+use crate::model::snapshot::HostSecrets;
 use flate2::read::GzDecoder;
+use service_package::HOST_SECRET_PREFIX;
+use std::collections::BTreeMap;
 use std::io::BufReader;
 
 pub fn value(api: &Reader, key: &str) -> Result<Option<String>> {
@@ -80,9 +84,27 @@ pub fn contents(host: &Reader, name: &str) -> Result<String> {
     Ok(digest(notes::<Note>(&host.inside(name))?.into_iter().map(|note| note.seen).collect::<String>()))
 }
 
+/// Finds out how an installation gets the `declared` secrets, each of which has a key inside and a key in the host.
+pub fn host_secrets(host: &Reader, name: &str, declared: &Map<String>) -> Result<HostSecrets> {
+    let given = host.find(package::READ, name.into())?.map(|found| found.installation.secrets).unwrap_or_default();
+    let mut secrets = HostSecrets { given, ..HostSecrets::default() };
+    if declared.is_empty() {
+        return Ok(secrets);
+    }
+    let has_format_7 = host.is_simulation() || host.read(tokens::WHOAMI, Nothing {})?.newest_edition.is_some();
+    for (key, original) in declared {
+        if has_format_7 && key.strip_prefix(HOST_SECRET_PREFIX) == Some(original) {
+            secrets.wanted.insert(original.clone());
+        } else {
+            secrets.copied.insert(key.clone(), original.clone());
+        }
+    }
+    Ok(secrets)
+}
+
 /// Returns the keys of the copies of secrets that an installation should no longer have.
-pub fn unused_copies(inside: &Reader, copies: &Map<String>) -> Result<Vec<String>> {
-    let mut keys = inside.list(secret::LIST, COPY_PREFIX.into())?;
+pub fn unused_copies(inside: &Reader, copies: &BTreeMap<String, String>) -> Result<Vec<String>> {
+    let mut keys = inside.list(secret::LIST, HOST_SECRET_PREFIX.into())?;
     keys.retain(|key| !copies.contains_key(key));
     Ok(keys)
 }

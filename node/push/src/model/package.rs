@@ -7,13 +7,11 @@ use super::migration;
 use super::spec::{Code, Endpoint, Env, Installation, Interface, as_set};
 use crate::document::{Document, Field, Map, to_value};
 use crate::error::{Problem, Result, invalid, refused};
-use service_package::{MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, MAIN_FUNCTION};
+use service_package::{HOST_SECRET_PREFIX, MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, MAIN_FUNCTION};
 use service_support_guest::settings::SECRET_PREFIX;
 
 /// The project's name in an installation's notes. It is fixed, so that a renamed package runs no migration again.
 pub const PROJECT: &str = "package";
-/// The start of the keys under which an installation has copies of its host's secrets.
-pub const COPY_PREFIX: &str = "commons-host/";
 /// Stands for every installation in a list of names.
 pub const ANY_INSTALLATION: &str = "*";
 /// The top-level keys that a package's file may have.
@@ -98,7 +96,7 @@ impl Package {
         let mut env = self.file.root.service.env.cloned();
         env.extend(own.clone());
         for (name, value) in settings.env.iter() {
-            let copy = value.strip_prefix(SECRET_PREFIX).map(|key| format!("{SECRET_PREFIX}{COPY_PREFIX}{key}"));
+            let copy = value.strip_prefix(SECRET_PREFIX).map(|key| format!("{SECRET_PREFIX}{HOST_SECRET_PREFIX}{key}"));
             env.insert(name.clone(), copy.unwrap_or_else(|| value.clone()).into());
         }
         env.retain(|_, value| !value.typed().is_some_and(String::is_empty));

@@ -4,11 +4,12 @@ use super::file::{File, Mistake};
 use super::kind::{Kind, Name};
 use super::migration::MigrationFile;
 use super::notes::Note;
-use super::package::{COPY_PREFIX, Package, host_secrets};
+use super::package::{Package, host_secrets};
 use super::secrets;
 use super::spec::{Installation, Interface, Spec};
 use crate::document::{Map, to_value};
 use crate::error::Result;
+use service_package::HOST_SECRET_PREFIX;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use wire::Edition;
@@ -168,10 +169,10 @@ impl Installable {
         project
     }
 
-    /// Returns the secrets to copy into the installation: the key inside, and the key in the host.
+    /// Returns the secrets that the installation gets: the key inside, and the key in the host.
     pub fn copies(&self, settings: &Installation, options: &Options) -> Map<String> {
         let mut copies: Map<String> =
-            host_secrets(settings).map(|(_, key)| (format!("{COPY_PREFIX}{key}"), key.into())).collect();
+            host_secrets(settings).map(|(_, key)| (format!("{HOST_SECRET_PREFIX}{key}"), key.into())).collect();
         // A test cannot store a package's own secrets before the installation exists, so it leaves them in the host.
         if options.is_simulation {
             for key in

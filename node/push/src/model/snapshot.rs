@@ -60,12 +60,24 @@ pub struct Compatibility {
 pub struct Inside {
     /// The installation's version, even if it has been removed.
     pub version: Option<Version>,
-    /// Its secrets include the copies that the push is going to store.
+    /// Its secrets include those that the push is going to give it.
     pub account: Snapshot,
-    /// The values that those copies have now.
+    /// The values that its copies have now.
     pub copies: BTreeMap<String, String>,
     /// The keys of the copies that it should no longer have.
     pub unused_copies: Vec<String>,
+    pub host_secrets: HostSecrets,
+}
+
+/// How an installation gets the secrets of its host.
+#[derive(Default)]
+pub struct HostSecrets {
+    /// The keys that it may read at present.
+    pub given: BTreeSet<String>,
+    /// The keys that it should be able to read.
+    pub wanted: BTreeSet<String>,
+    /// The secrets that must be copied instead, before format 7 or in a test: the key inside, and the key in the host.
+    pub copied: BTreeMap<String, String>,
 }
 
 /// The results of reads. A failed read is kept, so that the planner reports it at the entry that depends on it.

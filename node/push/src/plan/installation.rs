@@ -9,7 +9,7 @@ use crate::model::notes::Declared;
 use crate::model::package::{ANY_INSTALLATION, host_secrets};
 use crate::model::project::{Installable, Project};
 use crate::model::secrets::Secrets;
-use crate::model::snapshot::{Compatibility, Inside};
+use crate::model::snapshot::{Compatibility, HostSecrets, Inside};
 use crate::model::spec::{Env, Installation, as_set};
 use crate::model::step::{Action, Entry, Plan, Step};
 use service_package::MAIN_FUNCTION;
@@ -60,7 +60,7 @@ pub(super) fn check_callers(host: &Planner, entry: &mut Entry) -> Result<()> {
     Ok(())
 }
 
-/// Returns the state inside an installation. The host's plan uses the secrets that are copied into it.
+/// Returns the state inside an installation. The host's plan uses the secrets that it is given.
 pub(super) fn open<'a>(host: &mut Planner<'a>, name: &String, declared: &Declared) -> Result<&'a Inside> {
     for original in declared.secrets.values() {
         host.secret(original)?;
@@ -77,7 +77,10 @@ pub(super) fn decide(host: &mut Planner, step: &mut Step, inside: &Inside, mut p
     nest(step, plan.steps);
     if step.entry.live.is_some() {
         step.details.extend(inside.unused_copies.iter().map(|key| format!("its secret {key} is deleted")));
-        for (key, original) in step.declared.secrets.iter() {
+        let HostSecrets { given, wanted, copied } = &inside.host_secrets;
+        step.details.extend(wanted.difference(given).map(|key| format!("it reads the secret {key} at each call")));
+        step.details.extend(given.difference(wanted).map(|key| format!("it can no longer read the secret {key}")));
+        for (key, original) in copied {
             if inside.copies.get(key) != host.plan.secrets.0.get(original) {
                 step.details.push(format!("the secret {original} is copied in"));
             }

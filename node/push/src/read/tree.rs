@@ -27,12 +27,27 @@ pub fn check_size(files: usize, bytes: u64) -> Result<()> {
     Err(Error::Usage(format!("a package may have at most {FILES_MAX} files and {} MiB", BYTES_MAX >> 20)))
 }
 
+/// Returns whether a file is only for people to read. If it is a symlink, it is left out instead of being refused. A link
+/// is never followed, because it could lead to any file of the installer.
+pub fn is_document(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    match name.rsplit_once('.') {
+        Some((_, extension)) => ["md", "markdown", "rst", "adoc", "txt"].contains(&extension),
+        None => ["readme", "license", "licence", "copying", "notice"].iter().any(|start| name.starts_with(start)),
+    }
+}
+
 pub fn irregular(path: &Path) -> Error {
     Error::Usage(format!("{}: a package may hold only plain files, and no symlinks or submodules", path.display()))
 }
 
 /// Reads the package in `folder`.
 pub fn read(folder: &Path) -> Result<Files> {
+    read_and_report(folder, |_| {})
+}
+
+/// Like [`read`], and passes each [document](is_document) that it leaves out to `on_link`.
+pub fn read_and_report(folder: &Path, on_link: fn(&Path)) -> Result<Files> {
     let (mut files, mut bytes, mut folders) = (Files::new(), 0, vec![PathBuf::new()]);
     let failed = |path: &Path, why: std::io::Error| Error::Usage(format!("{}: {why}", folder.join(path).display()));
     while let Some(parent) = folders.pop() {
@@ -51,6 +66,8 @@ pub fn read(folder: &Path) -> Result<Files> {
                 check_size(files.len() + 1, bytes)?;
                 let content = std::fs::read(found.path()).map_err(|why| failed(&path, why))?;
                 files.insert(path, content);
+            } else if metadata.is_symlink() && is_document(&path) {
+                on_link(&path);
             } else {
                 return Err(irregular(&folder.join(path)));
             }

@@ -44,9 +44,11 @@ pub async fn dispatch(
     if let Some(installed) = route.opened().filter(|_| service_package::deploys(service, call.endpoint.public_name())) {
         Box::pin(installations::check_deployer(&**inside, installed, caller.actor().scopes, call.deadline)).await?;
     }
+    route.allow_request(&caller.scopes(), &call)?;
     let call = route.confine(call)?;
-    let key =
-        if route.code().is_some() && route.target().is_none() { call.endpoint.checked_key(&call.body)? } else { key };
+    // A call that goes from an installation to its host may have been rewritten.
+    let reaches_host = route.code().or(route.opened()).is_some() && wire::installation::split(&call.account).is_none();
+    let key = if reaches_host { call.endpoint.checked_key(&call.body)? } else { key };
     if let Some(entry) = user_entry {
         let mut call = separate_request_id(caller, call)?;
         if guest::takes_context(&call.endpoint) {

@@ -26,6 +26,7 @@ pub(crate) mod quota;
 mod refusals;
 mod registry;
 pub mod restores;
+pub mod risk;
 mod rows;
 pub(crate) mod scope;
 pub(crate) mod secret;
@@ -43,6 +44,7 @@ pub(crate) mod workers;
 pub use access::Access;
 pub use caller::Caller;
 pub use registry::service;
+pub use scope::allow_every_request as scopes_allow;
 pub use trust::TRUSTED;
 
 use actors::call::{Answer, Call, Dispatch};

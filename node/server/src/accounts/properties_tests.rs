@@ -122,3 +122,22 @@ fn a_restore_has_the_same_steps() {
     assert_eq!(names(steps.iter().filter(|step| step.has(AuditedRestoreStep))), words(audited));
     assert_eq!(names(steps.iter().filter(|step| !step.has(AuditedRestoreStep))), words(others));
 }
+
+#[test]
+fn a_field_that_spends_money_is_outside_the_scope_view() {
+    let mut search = Endpoint::of::<services::db::SearchRequest>();
+    search.table_properties = &[BuiltIn, SpendsMoneyWith("query")];
+    for (held, query, is_allowed) in [("db:view", "", true), ("*:view", "a", false), ("*:view db:Search", "a", true)] {
+        let held = Vec::from_iter(words(held));
+        let body = (search.request_from_json)(serde_json::json!({ "query": query })).unwrap();
+        assert!(scope::allow(&held, &search).is_ok());
+        assert_eq!(scope::allow_request(&held, &search, &body).is_ok(), is_allowed, "{held:?} {query}");
+    }
+}
+
+#[test]
+fn the_scope_view_does_not_cover_a_service_without_properties() {
+    let mut own = Endpoint::of::<services::db::ReadRequest>();
+    own.table_properties = &[];
+    assert!(scope::allow(&["*:view".into()], &own).is_err());
+}

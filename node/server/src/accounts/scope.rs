@@ -3,9 +3,12 @@
 //! A scope is `SERVICE:VERB`, where the verb is `read`, `write`, an endpoint's name or `*`. As in M3O, `SERVICE` alone
 //! means `SERVICE:*`. The service `*` means every service except `account`, `package` and `_`. The scope `admin` allows
 //! everything, and `metrics` allows only `/metrics`.
+//!
+//! The verb `view` is the part of `read` that has no [risk](super::risk).
 
 use super::SERVICE;
 use super::api::FORBIDDEN;
+use super::risk::{RiskyField, is_harmless};
 use wire::endpoint::property::Property;
 use wire::{Endpoint, Error, Request};
 
@@ -14,6 +17,8 @@ pub const ADMIN: &str = "admin";
 pub const METRICS: &str = "metrics";
 /// The scope for installing packages and for reaching their data.
 pub const PACKAGE: &str = service_package::PrepareRequest::SERVICE;
+/// The verb for harmless reads.
+pub const VIEW: &str = "view";
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
 /// The verb for the workers of an installation. The verb `*` does not include it.
@@ -38,7 +43,7 @@ fn grants(held: &[String], service: &str, verb: &str) -> bool {
     held.iter().any(|scope| {
         let (of, may) = parts(scope);
         let is_meant = of == service || (of == ANY && !is_operators(service) && service != PACKAGE);
-        scope == ADMIN || (is_meant && (may == ANY || may == verb))
+        scope == ADMIN || (is_meant && (may == ANY || may == verb || (may, verb) == ("read", VIEW)))
     })
 }
 
@@ -78,8 +83,34 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         (SERVICE, _) if !endpoint.has(Property::SelfService) => need(held, ADMIN),
         _ if is_allowed_by_others(held, endpoint) => Ok(()),
         (PACKAGE, name) if !is_of_packages(endpoint) && allow_named(held, ANY, name, endpoint.reads).is_ok() => Ok(()),
+        (service, _) if has_view(held) && is_harmless(endpoint) && grants(held, service, VIEW) => Ok(()),
         (service, name) => allow_named(held, service, name, endpoint.reads),
     }
+}
+
+/// Like [`allow`], but also fails if [`allow_request`] would refuse some requests.
+pub fn allow_every_request(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+    if has_view(held) && endpoint.properties().any(|property| RiskyField::of(property).is_some()) {
+        let others: Vec<String> = held.iter().filter(|scope| parts(scope).1 != VIEW).cloned().collect();
+        return allow(&others, endpoint);
+    }
+    allow(held, endpoint)
+}
+
+/// Fails if only `view` allows the endpoint, and this request is not harmless.
+pub fn allow_request(held: &[String], endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+    if !has_view(held) || allow(held, endpoint).is_err() || allow_every_request(held, endpoint).is_ok() {
+        return Ok(());
+    }
+    let request = (endpoint.request_to_json)(body)?;
+    match endpoint.properties().filter_map(RiskyField::of).find(|field| field.is_used_in(&request)) {
+        Some(field) => Err(lacks(&format!("{}:read, which this value of {} needs", endpoint.service, field.path))),
+        None => Ok(()),
+    }
+}
+
+fn has_view(held: &[String]) -> bool {
+    held.iter().any(|scope| scope.ends_with(":view"))
 }
 
 fn is_allowed_by_others(held: &[String], endpoint: &Endpoint) -> bool {

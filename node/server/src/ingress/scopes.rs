@@ -3,7 +3,7 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use crate::accounts::SERVICE;
 use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, SERVE, allow, need, parts};
+use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, SERVE, VIEW, allow_every_request, need, parts};
 use wire::{Endpoint, Error};
 
 /// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
@@ -53,13 +53,19 @@ fn check_for_installation(name: &str, verb: &str) -> Result<(), Error> {
         let hint = if name.contains('.') { "; the scope package opens the services inside installations" } else { "" };
         return Err(BAD_SCOPE.refuse(format!("scopes: there is no service {name:?}{hint}")));
     }
+    if verb == VIEW {
+        let advice = format!("use {name}:read, or name its endpoints");
+        return Err(BAD_SCOPE.refuse(format!("scopes: view does not cover endpoints that run code; {advice}")));
+    }
     check_verb(name, verb, is_endpoint || verb == SERVE)
 }
 
 fn check_verb(service: &str, verb: &str, is_endpoint: bool) -> Result<(), Error> {
-    match ["read", "write", ANY].contains(&verb) || is_endpoint {
+    match [VIEW, "read", "write", ANY].contains(&verb) || is_endpoint {
         true => Ok(()),
-        false => Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not read, write, * or an endpoint of {service}"))),
+        false => {
+            Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not view, read, write, * or an endpoint of {service}")))
+        }
     }
 }
 
@@ -78,7 +84,7 @@ pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue)
         // because `secret:read` allows `secret:Get`.
         let (service, verb) = parts(wanted);
         match catalogue.exact(service, verb) {
-            Some(resolved) => allow(held, &resolved.endpoint),
+            Some(resolved) => allow_every_request(held, &resolved.endpoint),
             None => need(held, wanted),
         }
     })

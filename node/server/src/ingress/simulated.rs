@@ -181,6 +181,7 @@ async fn enter(
     };
     let mut call =
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
+    route.allow_request(&scopes, &call)?;
     call = route.confine(call)?;
     if guest::takes_context(&call.endpoint) {
         call = guest::add_context(call, route.scopes(scopes), depth, time, ACTIVE)?;

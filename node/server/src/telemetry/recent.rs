@@ -105,7 +105,7 @@ impl Observer {
             let service = span.target.split(':').next().unwrap_or_default();
             let enough = match service.contains('.') {
                 true => vec![scope::PACKAGE.to_string()],
-                false => vec![format!("{service}:Logs"), format!("{service}:read")],
+                false => vec![format!("{service}:Logs"), format!("{service}:{}", scope::VIEW)],
             };
             if enough.iter().all(|wanted| scope::need(&held, wanted).is_err()) {
                 missing.insert(enough[0].clone());

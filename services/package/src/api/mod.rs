@@ -82,6 +82,9 @@ pub const MAIN_ENTRYPOINT: &str = "commons:endpoints";
 pub const MAIN_EXPORTS_VARIABLE: &str = "COMMONS_ENDPOINTS";
 /// The start of a line in that function's code. The interface that the code was written for follows as JSON.
 pub const MAIN_INTERFACE_COMMENT: &str = "//# commonsInterface=";
+/// The start of the keys under which an installation reads the secrets that its host has given it.
+#[doc(hidden)]
+pub const HOST_SECRET_PREFIX: &str = "commons-host/";
 
 /// The most installations of one account.
 pub const INSTALLATIONS_MAX: usize = 500;
@@ -105,6 +108,8 @@ const NAME: Bound = Bound::bytes(1, 128).missing(BAD_NAME, "missing name");
 const WORD: Bound = Bound::bytes(0, 128);
 const KEY: Bound = Bound::chars(0, 128);
 const TEXT: Bound = Bound::bytes(0, 4096);
+const SECRET_KEY: Bound = Bound::bytes(0, 256);
+const SECRETS: Bound = Bound::items(0, 256).each(&SECRET_KEY);
 const GRANTS: Bound = Bound::items(0, 64).each(&WORD);
 const LIMITS: Bound = Bound::items(0, 4).each(&WORD);
 const SCHEMA: Bound = Bound::bytes(0, 64 << 10);
@@ -133,6 +138,9 @@ api_types! {
         /// Whether these are a project's own endpoints, which run in your account and have no data of their own.
         #[serde(skip_serializing_if = "Not::not")]
         pub project: bool,
+        /// The keys of your secrets that it may read.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub secrets: Vec<String>,
     }
 
     /// What a package offers to its callers.
@@ -207,6 +215,11 @@ api_types! {
         /// Whether these are a project's own endpoints, which your function `commons-api-NAME` serves. They take no grants.
         #[serde(skip_serializing_if = "Not::not")]
         pub project: bool,
+        /// The keys of your secrets that it may read, each as its own secret `commons-host/KEY`. This needs the scope
+        /// `secret:Get`. If the field is left out, they stay as they are.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(transform = SECRETS.on())]
+        pub secrets: Option<Vec<String>>,
     }
 
     /// The installation can take its schemas and code.

@@ -5,7 +5,7 @@ use super::{compatibility, interface};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::settings::Settings;
+use service_support_guest::settings::{SECRET_SCOPE, Settings};
 use wire::Format;
 use wire::endpoint::encode;
 use wire::error::reasons::UPGRADE_PENDING;
@@ -25,6 +25,13 @@ pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse>
         if let Grant::Call { .. } = Grant::parse(grant)? {
             scopes.push(grant.clone());
         }
+    }
+    if req.secrets.as_ref().is_some_and(|keys| !keys.is_empty()) {
+        // Gate: references to the host's secrets.
+        if !cx.is_active(Format::V7) {
+            return Err(UPGRADE_PENDING.refuse("secrets: this needs format 7: upgrade every node, then try again"));
+        }
+        scopes.push(SECRET_SCOPE.into());
     }
     Settings::default().scopes(scopes).authorize(&cx, &std::mem::take(&mut req.context), &[])?;
     let warnings = check(&cx, req.interface.clone(), req.project).await?;
@@ -59,6 +66,9 @@ pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result
     };
     let breaking_changes = check_switch(tx, &installation, &req.interface, req.breaking)?;
     installation.grants = req.grants;
+    if let Some(secrets) = req.secrets {
+        installation.secrets = secrets;
+    }
     if installation.status != ACTIVE {
         installation.status = INSTALLING.into();
     }

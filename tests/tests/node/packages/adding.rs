@@ -180,3 +180,32 @@ fn a_package_that_reaches_outside_its_folder_or_is_malformed_is_refused() -> Res
     folder.refuses("file://ROOT#:rooms --as a-b", "no symlinks");
     Ok(())
 }
+
+#[test]
+fn linked_documents_are_left_out_and_sha256_repositories_are_read() -> Result<()> {
+    let folder = Folder::new("name = 'app'")?;
+    fs::write(folder.path("private.md"), "private")?;
+    for name in ["rooms/NOTES.md", "rooms/LICENSE"] {
+        std::os::unix::fs::symlink("../private.md", folder.path(name))?;
+    }
+    ensure!(
+        Command::new("git").args(["init", "-q", "--object-format=sha256"]).arg(folder.0.path()).status()?.success()
+    );
+    let commit = folder.commit("v1")?;
+    for source in ["ROOT/rooms", "file://ROOT#v1:./rooms/"] {
+        folder.add(&format!("{source} --as a-b"))?;
+        assert!(folder.path("app/services/a-b/NOTES.md").symlink_metadata().is_err());
+    }
+    assert!(commit.len() == 64 && folder.read("app/commons.toml")?.contains(&commit));
+    folder.refuses("file://ROOT#v1:../rooms --as a-b", "outside the repository");
+    Ok(())
+}
+
+#[test]
+fn the_installer_learns_what_a_grant_exposes_before_giving_it() -> Result<()> {
+    let folder = Folder::new("name = 'app'")?;
+    folder.edit("rooms/commons.toml", "needs = []", "needs = ['function:Describe', 'db:DropIndex']")?;
+    folder.refuses("ROOT/rooms --as a-b", "can reveal credentials through function.Describe");
+    folder.refuses("ROOT/rooms --as a-b", "can change definitions through db.DropIndex");
+    Ok(())
+}

@@ -10,6 +10,7 @@ mod journals;
 mod own;
 mod probe;
 mod pushing;
+mod secrets;
 mod shipped;
 pub(crate) mod simulated;
 mod stripe;

@@ -150,8 +150,10 @@ async fn a_package_gets_only_the_secrets_that_its_installer_names_and_runs_no_bu
     let flow = host.call("a-one.workflow.Describe", json!({ "name": "flow" })).await?;
     assert_eq!(flow["env_vars"], json!({ "KEY": "secret:commons-host/key", "PLACE": "roof" }));
     set("second-value").await?;
-    assert_eq!(host.done("push --env live")?, "update services.a-one the secret key is copied in");
     assert_eq!(about(&host, "a-one").await?, "v1 1 roof second-value");
+    let turn = host.call("a-one.actor.Call", json!({ "class": "Room", "key": "b", "method": "key" })).await?;
+    assert_has(&turn.to_string(), &["second-value"]);
+    assert_eq!(host.done("push --env live")?, "");
 
     let pulled = host.with_folder("pulled");
     pulled.done("pull")?;

@@ -12,11 +12,14 @@ use tempfile::TempDir;
 
 /// In a git hook, these variables would redirect the commands to the user's own repository.
 const REDIRECTS: [&str; 4] = ["GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_COMMON_DIR"];
+const SYMLINK_MODE: &str = "120000";
+const SHA256_DIGITS: usize = 64;
 
 fn git(repository: &Path, args: &[&str]) -> Result<Vec<u8>> {
     let mut git = Command::new("git");
     git.args(["-c", "core.hooksPath=/dev/null", "-c", "maintenance.auto=false"]).args(args);
     git.env("GIT_DIR", repository).env("GIT_ALLOW_PROTOCOL", "file:git:http:https:ssh");
+    git.env("GIT_DEFAULT_HASH", "sha1");
     for name in REDIRECTS {
         git.env_remove(name);
     }
@@ -70,8 +73,11 @@ impl Fetched {
 }
 
 /// Returns the files and where they are from. `fragment` is `REF` or `REF:FOLDER`, and an empty `REF` is the default branch.
-pub fn read(url: &str, fragment: &str) -> Result<(Files, Fetched)> {
+/// `on_link` gets each document that is left out because it is a symlink.
+pub fn read(url: &str, fragment: &str, on_link: fn(&Path)) -> Result<(Files, Fetched)> {
     let (reference, folder) = fragment.split_once(':').unwrap_or((fragment, ""));
+    let outside = || Failure::Usage(format!("the folder {folder} is outside the repository"));
+    let folder = tree::inside(folder).ok_or_else(outside)?.display().to_string();
     let temporary =
         tempfile::tempdir().map_err(|why| Failure::Run(format!("cannot make a temporary folder: {why}")))?;
     let repository = temporary.path();
@@ -86,6 +92,10 @@ pub fn read(url: &str, fragment: &str) -> Result<(Files, Fetched)> {
         if tree::is_ignored(&path) {
             continue;
         }
+        if about.starts_with(SYMLINK_MODE) && tree::is_document(&path) {
+            on_link(&path);
+            continue;
+        }
         let ["100644" | "100755", _, object, size] = about.split_whitespace().collect::<Vec<_>>()[..] else {
             return Err(tree::irregular(&path).into());
         };
@@ -93,12 +103,28 @@ pub fn read(url: &str, fragment: &str) -> Result<(Files, Fetched)> {
         tree::check_size(files.len() + 1, bytes)?;
         files.insert(path, git(repository, &["cat-file", "blob", object])?);
     }
-    let (url, reference, folder) = (url.into(), reference.into(), folder.into());
+    let (url, reference) = (url.into(), reference.into());
     Ok((files, Fetched { repository: temporary, url, reference, folder, commit }))
 }
 
+/// Git fetches only into a repository with the same hash function. Asking for it takes another connection, and perhaps a
+/// password, so the usual one is tried first.
 fn fetch(repository: &Path, url: &str, reference: &str) -> Result<String> {
     git(repository, &["init", "--quiet", "--bare", "--template="])?;
+    fetch_commit(repository, url, reference).or_else(|failure| {
+        let references = git(repository, &["ls-remote", "--", url]).unwrap_or_default();
+        if references.iter().position(|byte| *byte == b'\t') != Some(SHA256_DIGITS) {
+            return Err(failure);
+        }
+        for file in ["HEAD", "config"] {
+            std::fs::remove_file(repository.join(file)).map_err(|why| Failure::Run(format!("git init: {why}")))?;
+        }
+        git(repository, &["init", "--quiet", "--bare", "--template=", "--object-format=sha256"])?;
+        fetch_commit(repository, url, reference)
+    })
+}
+
+fn fetch_commit(repository: &Path, url: &str, reference: &str) -> Result<String> {
     let mut name = "FETCH_HEAD";
     if git(repository, &["fetch", "--quiet", "--depth=1", "--", url, reference]).is_err() {
         // An abbreviated commit needs the whole history, and so does a server without shallow fetches.

@@ -7,7 +7,7 @@ mod skipped;
 use super::Result;
 use super::adapters::TOOLS;
 use crate::failure::Failure;
-use crate::output;
+use crate::{exposure, output};
 use clap::Args;
 use git::Fetched;
 use node_push::document::Document;
@@ -95,14 +95,18 @@ pub fn run(asked: &Add) -> Result<()> {
 fn fetch(source: &str) -> Result<(Files, Option<Fetched>)> {
     let (folder, (url, fragment)) = (Path::new(source), source.split_once('#').unwrap_or((source, "")));
     if folder.join(file::NAME).exists() {
-        Ok((tree::read(folder)?, None))
+        Ok((tree::read_and_report(folder, warn_of_link)?, None))
     } else if folder.is_dir() && !folder.join("HEAD").is_file() {
         Ok(Default::default())
     } else if url.contains(':') || Path::new(url).is_dir() {
-        git::read(url, fragment).map(|(files, fetched)| (files, Some(fetched)))
+        git::read(url, fragment, warn_of_link).map(|(files, fetched)| (files, Some(fetched)))
     } else {
         Err(Failure::Usage(format!("{source} is neither a folder nor a git URL")))
     }
+}
+
+fn warn_of_link(document: &Path) {
+    output::remark(&output::one_line(&format!("warning: {} is a symlink, and is left out", document.display())));
 }
 
 /// Refuses or warns of an upgrade that skips a rename, a backfill or a drop.
@@ -156,6 +160,8 @@ fn grants(host: &File, name: &str, package: &Package, new: &[String]) -> Result<
     for grant in grants.iter().chain(package.needs()) {
         Grant::parse(grant).map_err(|error| Failure::Usage(error.detail))?;
     }
+    let asked = [&grants[..], package.needs()].concat();
+    exposure::warnings("with its grants, the package", &asked).iter().for_each(|warning| output::remark(warning));
     let flags: String = package.ungranted(&grants).iter().map(|need| format!(" --grant {need}")).collect();
     if !flags.is_empty() {
         return Err(Failure::Usage(format!(

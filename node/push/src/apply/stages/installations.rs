@@ -4,7 +4,7 @@
 
 use super::{Rollout, at};
 use crate::api::calls::Writer;
-use crate::apply::installation::{self, delete_unused_copies};
+use crate::apply::installation::{self, withdraw_unused_secrets};
 use crate::apply::migrations::progress;
 use crate::apply::migrations::runner::Runner;
 use crate::error::{Error, Result};
@@ -70,7 +70,7 @@ impl Rollout<'_> {
             let lines: Vec<_> = [why.detail()].into_iter().chain(inner.runner.abandon(has_switched)).collect();
             return Err(Error::Run(lines.join("\n")));
         }
-        at(&path, delete_unused_copies(&inside, step)).map(|()| dropping)
+        at(&path, withdraw_unused_secrets(self.api, step)).map(|()| dropping)
     }
 
     pub(super) fn drop_fields_of_installations(&mut self) -> Result<()> {
@@ -92,7 +92,7 @@ impl Rollout<'_> {
         installation::open(self.api, &mut step.entry, &step.declared)?;
         let is_complete = inner.undo()?;
         self.apply(step)?;
-        delete_unused_copies(&inside, step).map(|()| is_complete)
+        withdraw_unused_secrets(self.api, step).map(|()| is_complete)
     }
 
     fn nested<'a>(&'a self, inside: &'a Writer, installation: &Entry) -> Rollout<'a> {

@@ -48,7 +48,10 @@ async fn erase(inside: &dyn Dispatch, host: &str, id: &str, deadline: Instant) -
 /// Returns whether a node that has `old` would act differently. A node reads again before it answers that an
 /// installation is missing or inactive.
 fn misleads(old: &Installed, new: &Installed) -> bool {
-    old.grants != new.grants || old.is_removed != new.is_removed || (old.is_active && old.interface != new.interface)
+    old.grants != new.grants
+        || old.secrets != new.secrets
+        || old.is_removed != new.is_removed
+        || (old.is_active && old.interface != new.interface)
 }
 
 /// Fails unless a caller with `scopes` could have given the installation its grants. The code that it deploys there

@@ -25,6 +25,8 @@ pub struct Installed {
     /// The account name of its rows. It is never the host's, so a project's endpoints have no rows under it.
     pub account: Arc<str>,
     pub grants: Vec<String>,
+    /// The keys of the host's secrets that it may read.
+    pub secrets: Vec<String>,
     /// Whether its endpoints can be called.
     pub is_active: bool,
     pub is_removed: bool,
@@ -45,6 +47,7 @@ impl Installed {
             name: installation.name,
             id: installation.id,
             grants: installation.grants,
+            secrets: installation.secrets,
             declarations: interface.endpoints.iter().map(|(name, it)| (name.clone(), it.to_text())).collect(),
             outlines: interface.endpoints.keys().map(|name| (name.clone(), OnceLock::new())).collect(),
             interface,

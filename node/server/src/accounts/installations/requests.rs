@@ -2,17 +2,17 @@
 
 use super::installed::Installed;
 use crate::accounts::api::FORBIDDEN;
+use crate::accounts::risk::{RELEASES, RiskyField, any_text};
+use crate::accounts::scope;
 use actors::call::Call;
 use actors::call_id::CallId;
-use serde_json::Value;
+use service_package::HOST_SECRET_PREFIX;
 use service_support_guest::gateway::Invoker;
+use service_support_guest::settings::SECRET_SCOPE;
 use std::cell::LazyCell;
 use wire::Error;
 use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
-
-/// The name under which `commons push` keeps releases in `secret` and `file`. A rollback deploys what it finds there.
-const RELEASES: &str = "commons-project";
 
 /// Checks a call to one of the installation's own services.
 pub(super) fn check_own(call: &Call) -> Result<(), Error> {
@@ -60,6 +60,22 @@ pub(super) fn check_not_public(call: &Call) -> Result<(), Error> {
     Ok(())
 }
 
+/// Sends the read of a secret to the host, if the installer has given the installation that secret. Any other read stays
+/// in the installation, where an earlier release may have left a copy.
+pub(super) fn follow_secret(installed: &Installed, mut call: Call) -> Result<Call, Error> {
+    if installed.is_removed || (call.endpoint.service, call.endpoint.name) != scope::parts(SECRET_SCOPE) {
+        return Ok(call);
+    }
+    let mut request = (call.endpoint.request_to_json)(&call.body)?;
+    let wanted = request["key"].as_str().and_then(|key| key.strip_prefix(HOST_SECRET_PREFIX));
+    if let Some(given) = installed.secrets.iter().find(|given| Some(given.as_str()) == wanted) {
+        request["key"] = given.as_str().into();
+        call.body = (call.endpoint.request_from_json)(request)?.into();
+        call.account = wire::installation::host(&installed.account).into();
+    }
+    Ok(call)
+}
+
 /// Checks and rewrites a call that leaves the installation.
 pub(super) fn for_host(code: &Installed, mut call: Call) -> Result<Call, Error> {
     // Two installations that are called under one request id derive equal ids from it. Only the name tells them apart,
@@ -81,17 +97,16 @@ pub(super) fn for_host(code: &Installed, mut call: Call) -> Result<Call, Error> 
 /// Refuses the values that the endpoint's properties forbid a package to send.
 fn check_fields(call: &Call) -> Result<(), Error> {
     let request = LazyCell::new(|| (call.endpoint.request_to_json)(&call.body));
-    let has = |field: &str, test: fn(&str) -> bool| match &*request {
-        Ok(request) => Ok(any_text(request, field, test)),
+    let uses = |property: Property| match &*request {
+        Ok(request) => Ok(RiskyField::of(property).is_some_and(|field| field.is_used_in(request))),
         Err(error) => Err(error.clone()),
     };
     call.endpoint.properties().try_for_each(|property| match property {
-        Property::HoldsReleases(field) if has(field, |name| name.split('/').next() == Some(RELEASES))? => {
+        Property::HoldsReleases(_) if uses(property)? => {
             Err(FORBIDDEN.refuse(format!("the name {RELEASES} is reserved for `commons push`")))
         }
         // The host would make these requests, so egress would not apply the installation's grants to them.
-        Property::FetchesUrl(field) if has(field, |url| !url.is_empty())? => Err(would_fetch(field)),
-        Property::FetchesLinks(field) if has(field, has_link)? => Err(would_fetch(field)),
+        Property::FetchesUrl(field) | Property::FetchesLinks(field) if uses(property)? => Err(would_fetch(field)),
         _ => Ok(()),
     })
 }
@@ -99,19 +114,4 @@ fn check_fields(call: &Call) -> Result<(), Error> {
 fn would_fetch(path: &str) -> Error {
     let field = path.rsplit('.').next().unwrap_or(path);
     FORBIDDEN.refuse(format!("{field}: a package cannot make its host fetch a URL"))
-}
-
-fn has_link(text: &str) -> bool {
-    text.contains("http://") || text.contains("https://")
-}
-
-/// Returns whether a text at a dotted path passes the test. The path leads through every item of a list.
-fn any_text(value: &Value, path: &str, test: fn(&str) -> bool) -> bool {
-    let (field, rest) = path.split_once('.').unwrap_or((path, ""));
-    match value {
-        Value::Array(items) => items.iter().any(|item| any_text(item, path, test)),
-        Value::Object(_) => any_text(&value[field], rest, test),
-        Value::String(text) => path.is_empty() && test(text),
-        _ => false,
-    }
 }

@@ -195,6 +195,14 @@ impl Route {
         Ok(())
     }
 
+    /// Makes the checks of scopes that depend on the request, after [`Route::allow`].
+    pub fn allow_request(&self, scopes: &[String], call: &Call) -> Result<(), Error> {
+        match (&self.code, &self.target) {
+            (None, Target::Host) | (_, Target::Own(_)) => scope::allow_request(scopes, &call.endpoint, &call.body),
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the scopes that a caller who holds `held` has in the account that the call reaches.
     pub fn scopes(&self, held: Vec<String>) -> Vec<String> {
         match (&self.code, &self.target) {
@@ -207,10 +215,14 @@ impl Route {
     /// Applies the rules that depend on the request, to a call that [`Route::allow`] has allowed.
     pub fn confine(&self, call: Call) -> Result<Call, Error> {
         match (&self.code, &self.target) {
-            (None, Target::Inside(_)) => requests::check_not_public(&call).map(|()| call),
+            (None, Target::Inside(installed)) => {
+                requests::check_not_public(&call).and_then(|()| requests::follow_secret(installed, call))
+            }
             (None, _) => Ok(call),
-            (Some(_), Target::Own(_)) => requests::check_own(&call).map(|()| call),
-            (Some(_), Target::Served(_)) => requests::of_worker(call),
+            (Some(code), Target::Own(_)) => {
+                requests::check_own(&call).and_then(|()| requests::follow_secret(code, call))
+            }
+            (Some(code), Target::Served(_)) => requests::follow_secret(code, requests::of_worker(call)?),
             (Some(code), _) => requests::for_host(code, requests::kept_for_job(call)),
         }
     }

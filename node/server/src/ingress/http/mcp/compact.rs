@@ -76,6 +76,11 @@ fn parse_call<'a>(allowed: &[Tool<'a>], mut given: Value) -> Result<(Tool<'a>, V
     let mut arguments = match take("arguments") {
         None => Map::new(),
         Some(Value::Object(arguments)) => arguments,
+        // Some clients send an object without a fixed schema as JSON text.
+        Some(Value::String(text)) => match crate::ingress::json::body(text.as_bytes()) {
+            Ok(Value::Object(arguments)) => arguments,
+            _ => return Err(BAD_BODY.refuse("arguments: must be an object, or the JSON text of one")),
+        },
         Some(_) => return Err(BAD_BODY.refuse("arguments: must be an object")),
     };
     if let Some(id) = take(REQUEST_ID).or_else(|| take(REQUEST_ID_ALIAS)) {

@@ -1,6 +1,8 @@
 //! Presents endpoints as MCP tools, with names such as `wallet_Credit`. From the token check onwards, a tool call takes
 //! the same path as any HTTP call.
 
+use super::released;
+use crate::accounts::risk::Risk;
 use crate::accounts::{Caller, scope};
 use crate::described::{outline, unknown_fields};
 use crate::ingress::http::admitted::{Admitted, run};
@@ -22,29 +24,6 @@ use wire::{Endpoint, Error, Kind};
 pub const REQUEST_ID: &str = "_request_id";
 /// Models often leave out the underscore.
 pub const REQUEST_ID_ALIAS: &str = "request_id";
-/// How the names of endpoints begin that replace or discard something, but that are not marked as destructive.
-const OVERWRITING: [&str; 20] = [
-    "Cancel",
-    "Configure",
-    "Copy",
-    "Deploy",
-    "Disable",
-    "Edit",
-    "Import",
-    "Index",
-    "Move",
-    "Put",
-    "Rename",
-    "Replace",
-    "Reset",
-    "Rollback",
-    "Rotate",
-    "Save",
-    "Schedule",
-    "Set",
-    "Update",
-    "Upload",
-];
 
 /// An endpoint as a tool.
 #[derive(Clone, Copy)]
@@ -154,12 +133,23 @@ impl Tool<'_> {
             let doc = "a new random id without spaces for each action; a call repeated with the same id runs only once";
             schema["properties"][REQUEST_ID] = json!({"type": "string", "description": doc});
         }
+        let applies = |risk: &Risk| self.built_in.is_some_and(|endpoint| risk.applies_to(endpoint));
+        let risks: Vec<&str> = Risk::ALL.into_iter().filter(applies).map(Risk::phrase).collect();
+        let mut description = format!("{}\n\n{}", self.described.summary, self.described.doc).trim().to_string();
+        if !risks.is_empty() {
+            description += &format!("\n\nIt can {}.", risks.join(" and "));
+        }
+        // Clients run read-only tools without asking.
+        let mut annotations = json!({"readOnlyHint": reads && risks.is_empty() && !needs_approval});
+        // The hint is never false, because some clients then do not ask either.
+        if !reads && (self.can_lose_data() || self.built_in.is_some_and(|endpoint| endpoint.has(Property::Destroys))) {
+            annotations["destructiveHint"] = true.into();
+        }
         json!({
             "name": self.name(),
-            "description": format!("{}\n\n{}", self.described.summary, self.described.doc).trim(),
+            "description": description,
             "inputSchema": schema,
-            // Clients run read-only tools without asking.
-            "annotations": {"readOnlyHint": reads && !needs_approval},
+            "annotations": annotations,
         })
     }
 
@@ -170,7 +160,10 @@ impl Tool<'_> {
     fn can_lose_data(self) -> bool {
         // Nothing is known about what a package does with an unknown argument.
         let Some(endpoint) = self.built_in else { return true };
-        let overwrites = !endpoint.reads && OVERWRITING.iter().any(|verb| endpoint.name.starts_with(verb));
+        let overwrites = match endpoint.has(Property::BuiltIn) {
+            true => endpoint.has(Property::Overwrites),
+            false => !endpoint.reads && released::overwrites(endpoint.name),
+        };
         overwrites || is_destructive(endpoint, self.described)
     }
 
@@ -200,6 +193,7 @@ impl Tool<'_> {
         }
         *ignored = unknown.into_iter().chain(empty.labelled()).collect();
         let (resolved, mut request) = admitted.prepare(parsed, Instant::now())?;
+        scope::allow_request(&ingress.mcp, &resolved.endpoint, &request.body)?;
         if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {
             check_request_id(id)?;
             request.request_id = RequestId::Caller(id.into());
