@@ -17,7 +17,7 @@ const WRONG_MAX: u32 = 5;
 const LOCK: Duration = Duration::from_secs(30);
 const LOCK_MAX: Duration = Duration::from_secs(3600);
 /// The count of wrong codes is reset after a day without a wrong code.
-const WRONG_CODES_KEPT: Duration = Duration::from_secs(86_400);
+pub const WRONG_CODES_KEPT: Duration = Duration::from_secs(86_400);
 
 /// The app in use.
 pub static APP: Row<App> = Row::new("app");
@@ -41,6 +41,16 @@ pub struct App {
 pub struct Wrong {
     pub codes: u32,
     pub locked_until: Time,
+}
+
+impl Wrong {
+    /// Counts one more failure, and extends the lock.
+    pub fn count(&mut self, now: Time) {
+        self.codes = self.codes.saturating_add(1);
+        if let Some(over) = self.codes.checked_sub(WRONG_MAX) {
+            self.locked_until = now.plus((LOCK * (1 << over.min(10))).min(LOCK_MAX));
+        }
+    }
 }
 
 pub fn enroll(tx: &mut Tx, req: EnrollRequest) -> Result<EnrollResponse> {
@@ -118,10 +128,7 @@ fn fail(tx: &mut Tx, known: bool, mut wrong: Wrong, locked: bool) -> Result<()> 
         let due = tx.due(&WRONG)?;
         return if locked { tx.put_until(&WRONG, &wrong, due) } else { tx.delete(&WRONG) };
     }
-    wrong.codes = wrong.codes.saturating_add(1);
-    if let Some(over) = wrong.codes.checked_sub(WRONG_MAX) {
-        wrong.locked_until = tx.now().plus((LOCK * (1 << over.min(10))).min(LOCK_MAX));
-    }
+    wrong.count(tx.now());
     let due = tx.now().plus(WRONG_CODES_KEPT);
     tx.put_until(&WRONG, &wrong, due)
 }

@@ -1,7 +1,7 @@
 //! The API types for signing in from a web page or an app, which gives the user an access token.
 
 use super::sessions::SESSION;
-use super::{Account, CODE, EMAIL, PROFILE, SHORT};
+use super::{Account, CODE, EMAIL, PROFILE, PROOF, SHORT};
 use std::collections::BTreeMap;
 
 wire::api_types! {
@@ -23,11 +23,14 @@ wire::api_types! {
         /// ends.
         #[schemars(transform = SHORT.on())]
         pub guest_session: String,
+        /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 
     /// Check a password, and return an access token that acts as the user.
     ///
-    /// After five failures within a minute, all attempts are refused for the rest of that minute.
+    /// After five failures within a minute, all attempts are refused for the rest of it. See also `growing_waits`.
     pub struct SignInRequest {
         /// The email address.
         #[schemars(transform = EMAIL.on())]
@@ -44,6 +47,8 @@ wire::api_types! {
     }
 
     /// Get a new access token for a session. With the option `sliding_sessions`, this extends the session.
+    ///
+    /// In edition 2027, a sliding session also gets a new `session_id`. Once that is used here, the old one is invalid.
     pub struct RefreshRequest {
         /// The session's id.
         #[schemars(transform = SESSION.on())]
@@ -62,5 +67,7 @@ wire::api_types! {
         pub session_id: String,
         /// Whether the magic link that opened this session removed the user's password.
         pub password_removed: bool,
+        /// Whether the session works only in this service until the user has set up a required second factor.
+        pub needs_second_factor: bool,
     }
 }

@@ -1,7 +1,7 @@
 //! The internal requests for sessions' lengths, guests, magic links, linking, deletion and imports. They need format 5.
 //! The rules of [`super::internal`] apply.
 
-use super::PROFILE;
+use super::{PROFILE, PROOF};
 use super::import::IMPORTED_MAX;
 use super::internal_oidc::Identity;
 use std::collections::BTreeMap;
@@ -25,6 +25,9 @@ wire::api_types! {
         pub seconds: i64,
         /// Whether the length counts from now instead of from the session's start.
         pub from_now: bool,
+        /// The greatest age of the session unless it is a guest's, or 0. It is set only from format 7 on.
+        #[schemars(transform = Bound::any().on())]
+        pub max_seconds: i64,
     }
 
     /// Ask the settings to give the account's length to a session that a command has opened.
@@ -93,7 +96,7 @@ wire::api_types! {
         pub session: String,
     }
 
-    /// Ask the `settings` entity to publish a user's deletion on the account's `deletion_topic`.
+    /// Ask the `settings` entity to publish a user's deletion on the account's topics.
     pub struct UserDeletedRequest {
         /// The user's id.
         #[schemars(transform = TEXT.on())]
@@ -111,6 +114,12 @@ wire::api_types! {
         /// The handle of the session that the caller presented.
         #[schemars(transform = TEXT.on())]
         pub session: String,
+        /// The link's lifetime, or 0 for 15 minutes. This and the next field are set only from format 7 on.
+        #[schemars(transform = Bound::range(0, 900).on())]
+        pub lifetime_secs: u32,
+        /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 
     /// Read a sign-in link, and generate an id in case its user is new.
@@ -133,6 +142,8 @@ wire::api_types! {
         pub key: String,
         /// A new user id.
         pub new_id: String,
+        /// The `proof` with which the link was requested.
+        pub proof: String,
     }
 
     /// Delete a sign-in link that has opened a session.

@@ -77,7 +77,7 @@ pub struct ResetPasswordRequest {
     /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// The mailed code. It works once, and five wrong attempts cancel it.
+    /// The mailed code. It works once. Five wrong attempts cancel it, unless `growing_waits` is on.
     #[schemars(transform = RESET_CODE.on())]
     pub code: String,
     /// The new password, with at least 8 characters.
@@ -88,7 +88,7 @@ pub struct ResetPasswordRequest {
     pub confirm_password: String,
 }
 
-/// Mail a user a link to your site that logs them in once, within 15 minutes.
+/// Mail a user a link to your site that logs them in once, within 15 minutes (10 in edition 2027).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendMagicLinkRequest {

@@ -7,6 +7,7 @@ mod import;
 pub(super) mod internal;
 pub(super) mod internal_erasure;
 pub(super) mod internal_oidc;
+pub(super) mod internal_policy;
 pub(super) mod internal_sign_in;
 mod mails;
 mod oidc;
@@ -29,6 +30,7 @@ use entity_keys::{of_id, of_token};
 use internal::*;
 use internal_erasure::*;
 use internal_oidc::*;
+use internal_policy::*;
 use internal_sign_in::*;
 use sdk::public::Served;
 use sdk::{EndUser, Format};
@@ -172,6 +174,13 @@ endpoints! { user [BuiltIn, SignsIn]:
         internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
     }
     since(Format::V7) {
+        internal Command CountGuess(CountGuessRequest) -> Done, key key;
+        internal Query ReadFactors(ReadFactorsRequest) -> Factors, key key;
+        internal Command Restrict(RestrictRequest) -> Done, key key;
+        internal sensitive Command ConfirmTotp(ConfirmTotpRequest) -> VerifyResponse, key key;
+        internal sensitive Query IsCurrentId(IsCurrentIdRequest) -> Verdict, key(|r: &IsCurrentIdRequest| of_token(&r.session_id), "the session's user");
+        internal frees sensitive Command AdoptId(AdoptIdRequest) -> Verdict, key(|r: &AdoptIdRequest| of_token(&r.session_id), "the session's user");
+        internal frees Command UserCreated(UserCreatedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
         internal frees Command ListFollowers(ListFollowersRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
         internal frees Command FollowersListed(FollowersListedRequest) -> Done, key(|r: &FollowersListedRequest| r.attempt.key.clone(), "the user");
         internal frees Command RetryErasure(RetryErasureRequest) -> Done, key(|r: &RetryErasureRequest| r.attempt.key.clone(), "the user");
@@ -201,10 +210,10 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 pub const WRONG_CREDENTIALS: Reason = Reason::unauthorized("wrong_credentials");
 /// The password is right, and the code of the user's authenticator app is missing or wrong.
 pub const SECOND_FACTOR: Reason = Reason::unauthorized("second_factor");
-/// A magic link with `keep_password` would remove the user's password, and `password` is missing or wrong.
+/// A magic link would remove the user's password, and `password` is missing or wrong.
 pub const PASSWORD_NEEDED: Reason = Reason::unauthorized("password_needed");
 pub const SUSPENDED: Reason = Reason::forbidden("user_suspended");
-/// Five logins have failed within a minute.
+/// Five logins have failed within a minute or, with `growing_waits`, in a row.
 pub const TOO_MANY_LOGINS: Reason = Reason::too_many("too_many_logins");
 /// Five mails have been sent to this address within an hour, or the visitor has used their share of the allowance.
 pub const TOO_MANY_MAILS: Reason = Reason::too_many("too_many_mails");
@@ -254,6 +263,12 @@ pub const TOO_MANY_IDENTITIES: Reason = Reason::conflict("too_many_identities");
 pub const BAD_CREATED: Reason = Reason::bad_request("bad_created");
 /// The user is a guest, and gets a password by signing up.
 pub const IS_GUEST: Reason = Reason::conflict("user_is_guest");
+/// The new password is common, resembles the user's name or contains a forbidden word. The detail says which.
+pub const WEAK_PASSWORD: Reason = Reason::bad_request("weak_password");
+/// The code that `before_sign_up` names has refused the user. The detail is its message.
+pub const SIGN_UP_REFUSED: Reason = Reason::forbidden("sign_up_refused");
+/// The code that `before_sign_up` names is missing, has failed or gave no answer.
+pub const SIGN_UP_CHECK_FAILED: Reason = Reason { code: 502, word: "sign_up_check_failed" };
 
 /// The hints that accompany these errors. Their wording may change.
 pub const HINTS: &[(Reason, &str)] = &[
@@ -280,4 +295,5 @@ const ANY_EMAIL: Bound = Bound::bytes(0, 320);
 const SHORT: Bound = Bound::bytes(0, 256);
 const CODE: Bound = Bound::bytes(0, 64);
 const URL: Bound = Bound::bytes(0, 1024);
+const PROOF: Bound = Bound::bytes(0, 8 << 10);
 const PROFILE: Bound = Bound::entries(0, 64).names(&Bound::chars(0, 64)).each(&Bound::bytes(0, 1024));

@@ -1,6 +1,6 @@
 //! The API types for signing in through an OpenID Connect or OAuth 2.0 provider.
 
-use super::{CODE, SHORT, URL, given};
+use super::{CODE, PROOF, SHORT, URL, given};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 
@@ -161,5 +161,8 @@ wire::api_types! {
         /// keeps their user id.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
+        /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 }

@@ -46,7 +46,7 @@ pub struct UpdatePasswordRequest {
 
 /// Log a user in.
 ///
-/// After five failures within a minute, all attempts are refused for the rest of that minute.
+/// After five failures within a minute, all attempts are refused for the rest of it. See also `growing_waits`.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LoginRequest {

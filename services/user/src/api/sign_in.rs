@@ -2,15 +2,18 @@
 
 use super::oidc::{AUTHORIZATION_CODE, STATE, VERIFIER};
 use super::sessions::SESSION;
-use super::{CODE, EMAIL, ID, SHORT, TOKEN, URL, given};
+use super::{CODE, EMAIL, ID, PROOF, SHORT, TOKEN, URL, given};
 use wire::limits::Bound;
 
 const URLS: Bound = Bound::items(0, 16).each(&URL);
 const SESSION_SECONDS: Bound = Bound::range(300, 365 * 86_400).or_zero("seven days");
+const MAX_SESSION_SECONDS: Bound = Bound::range(300, 3650 * 86_400).or_zero("the edition's default");
+const PASSWORD_LENGTH: Bound = Bound::range(8, 64).or_zero("8 characters");
+const WORDS: Bound = Bound::items(0, 100).each(&Bound::chars(0, 64));
 const IDENTITY: Bound = given(64, "missing id");
 
 wire::api_types! {
-    /// What end users may do, and how long their sessions last. Everything is off by default.
+    /// What end users may do, and how long their sessions last. Without an edition, everything is off by default.
     pub struct SignInOptions {
         /// Whether visitors may call SignInAsGuest. Access rules treat a guest as a user who is signed in.
         pub guests: bool,
@@ -29,11 +32,37 @@ wire::api_types! {
         pub session_seconds: i64,
         /// Whether Refresh restarts the session's lifetime, so that a session expires only when it is not used.
         pub sliding_sessions: bool,
+        /// The edition, 2026 or 2027, which selects the defaults. 0 keeps the stored one, and is returned for 2026.
+        #[schemars(transform = Bound::range(0, 9999).on())]
+        pub edition: i32,
+        /// Whether a new password is refused if it is common or resembles the user's name. Edition 2027 turns it on.
+        pub refuse_common_passwords: Option<bool>,
+        /// The fewest characters of a new password.
+        #[schemars(transform = PASSWORD_LENGTH.on())]
+        pub min_password_length: i32,
+        /// Words that a new password must not contain in upper or lower case, such as the name of your product.
+        #[schemars(transform = WORDS.on())]
+        pub forbidden_password_words: Vec<String>,
+        /// Whether five wrong passwords in a row cause a wait of 30 seconds, which doubles with each further one up to an
+        /// hour. Otherwise five are allowed in every minute. Edition 2027 turns it on.
+        pub growing_waits: Option<bool>,
+        /// Whether a user must set up an authenticator app before their session works outside this service.
+        pub require_second_factor: bool,
+        /// The age in seconds at which even a sliding session ends, unless it is a guest's. Edition 2026 has no default.
+        /// That of 2027 is 30 days, or `session_seconds` if that is longer.
+        #[schemars(transform = MAX_SESSION_SECONDS.on())]
+        pub max_session_seconds: i64,
+        /// A function, or an endpoint such as `shop-api.CheckSignUp`, that must return `{"allow":true}` for each new user.
+        #[schemars(transform = SHORT.on())]
+        pub before_sign_up: String,
+        /// A topic of the `event` service that gets `{"event":EVENT,"id":ID}` for `create`, `create_guest` and `delete`.
+        #[schemars(transform = SHORT.on())]
+        pub topic: String,
     }
 
     /// Replace all sign-in options of the account.
     pub struct SetSignInOptionsRequest {
-        /// The options. Those that are left out return to their defaults.
+        /// The options. Those that are left out return to their defaults, except for `edition`.
         pub options: SignInOptions,
     }
 
@@ -51,11 +80,14 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
+        /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 
     /// Mail a link that signs its recipient in or up. It needs the option `magic_link_urls`.
     ///
-    /// The link works once, within 15 minutes. The text comes from the `magic_link` template.
+    /// The link works once, within 15 minutes, or 10 in edition 2027. The text comes from the `magic_link` template.
     pub struct SendSignInLinkRequest {
         /// The email address. It need not belong to a user yet.
         #[schemars(transform = EMAIL.on())]
@@ -66,12 +98,15 @@ wire::api_types! {
         /// The session of a guest who wants to keep their id. Pass it to SignInWithLink too.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
+        /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 
     /// Sign in with the token of a link from SendSignInLink. If the address has no user, this creates one.
     ///
     /// If the user has not proved their address yet, their password, providers and other sessions are removed, because
-    /// somebody else may have signed up with the address.
+    /// somebody else may have signed up with the address. In edition 2027, removing a password needs `remove_password`.
     pub struct SignInWithLinkRequest {
         /// The text after `#sign_in=` in the link.
         #[schemars(transform = TOKEN.on())]
@@ -91,6 +126,11 @@ wire::api_types! {
         /// The user's password, with which nothing is removed. It implies `keep_password`.
         #[schemars(transform = SHORT.on())]
         pub password: String,
+        /// Whether the link may remove a password in edition 2027, where `keep_password` is otherwise implied.
+        pub remove_password: bool,
+        /// A text that replaces the `proof` of SendSignInLink.
+        #[schemars(transform = PROOF.on())]
+        pub proof: String,
     }
 
     /// Finish a sign-in from StartOidc, and link the provider to a signed-in user, if `linking` is on.

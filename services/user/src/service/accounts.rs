@@ -2,7 +2,8 @@
 
 use super::reservations::{Change, Pending, UserNames, abandon, apply, begin};
 use super::users::{self, ACCOUNT, BY_ID, named, names_of, need, now_secs, save};
-use super::{email, erasure, imported, keys, passwords, sessions, unlinking};
+use super::sign_up_hook::{self, Applicant};
+use super::{options, strength, email, erasure, imported, keys, passwords, sessions, unlinking};
 use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use sdk::names;
 use sdk::prelude::*;
@@ -40,7 +41,14 @@ pub fn check_own_profile(profile: &BTreeMap<String, String>) -> Result<()> {
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<AccountResponse> {
     let (username, email) = (keys::username(&req.username)?, email::parse_new(&req.email)?);
     passwords::check_first(&req.password, &req.password_hash)?;
+    let options = options::load_unnumbered(&cx).await?;
+    if req.password_hash.is_empty() {
+        strength::check(&options, "password", &req.password, &[&email, &username])?;
+    }
     let Drawn { id, salt } = inner::call(&cx, DrawRequest {}).await?;
+    let profile = req.profile.clone();
+    let applicant = Applicant { method: "server", email: &email, username: &username, profile, ..Applicant::default() };
+    sign_up_hook::check(&cx, &options, &id, applicant).await?;
     let id = if req.id.trim().is_empty() { id } else { req.id.trim().into() };
     let hash = match req.password_hash.is_empty() {
         true => passwords::hash(&cx, req.password, salt).await?,

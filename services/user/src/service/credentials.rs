@@ -1,7 +1,7 @@
 //! A user's stored password hash, and the count of failed logins.
 
 use super::limits::Rate;
-use super::{sessions, tokens};
+use super::{sessions, tokens, waits};
 use crate::api::{internal::*, *};
 use sdk::prelude::*;
 use std::time::Duration;
@@ -29,6 +29,7 @@ pub fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
     sessions::end_all(tx);
     tokens::void_logins(tx)?;
     tx.delete(&FAILURES.row)?;
+    waits::password_replaced(tx)?;
     store(tx, hash)?;
     Ok(Verdict { accepted: true })
 }

@@ -4,6 +4,7 @@
 //! somebody else's browser. A guest is never merged with an existing user.
 
 use super::reservations::{self, Pending};
+use super::sign_up_hook::{self, Applicant};
 use super::users::{self, expire_guest_after, is_guest};
 use super::{access, accounts, keys, options, sessions};
 use crate::api::{internal::*, internal_sign_in::*, *};
@@ -12,8 +13,11 @@ use sdk::prelude::*;
 use service_support_common::inner;
 
 pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInAsGuestRequest) -> Result<SignInResponse> {
-    options::require(options::load(&cx).await?.guests, "guests")?;
+    let options = options::load(&cx).await?;
+    options::require(options.guests, "guests")?;
     let Drawn { id, .. } = inner::call(&cx, DrawRequest {}).await?;
+    let applicant = Applicant { method: "guest", proof: &req.proof, ..Applicant::default() };
+    sign_up_hook::check(&cx, &options, &id, applicant).await?;
     let key = keys::of_id(&id);
     inner::call(&cx, InsertGuestRequest { id }).await?;
     let LoginResponse { session } = inner::call(&cx, AdmitGuestRequest { key, device: req.device }).await?;

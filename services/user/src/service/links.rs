@@ -7,7 +7,10 @@ use super::identity_rows::FINISHED;
 use super::mails::{self, MAILS};
 use super::proof_state::{self, Proof};
 use super::provider::MailProvider;
-use super::tokens::{self, LINKS, Link};
+use super::policy::{LINK_SECS_2026, Policy};
+use super::session_rules;
+use super::sign_up_hook::{self, Applicant};
+use super::tokens::{self, LINK_PROOFS, LINKS, Link};
 use super::{access, credentials, email, keys, options, passwords, proof, second_factor, sessions, templates, users};
 use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use base64::Engine;
@@ -19,25 +22,29 @@ use service_support_common::inner;
 use std::time::Duration;
 use wire::error::reasons::UPGRADE_PENDING;
 
-const LIFETIME: Duration = Duration::from_secs(15 * 60);
+const LIFETIME_MAX: Duration = Duration::from_secs(LINK_SECS_2026 as u64);
 const SECRET_CHARS: usize = 43;
 
 pub async fn send(cx: Cx, provider: &MailProvider, req: SendSignInLinkRequest) -> Result<Done> {
-    let pages = enabled_pages(&cx).await?;
-    let page = pages.iter().find(|page| req.redirect_url.is_empty() || **page == req.redirect_url);
+    let options = enabled_options(&cx).await?;
+    let link_secs = Policy::of(&options).link_secs;
+    let page = options.magic_link_urls.iter().find(|page| req.redirect_url.is_empty() || **page == req.redirect_url);
     let page = page.ok_or_else(|| BAD_REDIRECT_URL.because("redirect_url: must equal one of the magic_link_urls"))?;
     let (to, destination) = (email::parse_new(&req.email)?, provider.destination(&cx)?);
-    let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx).await?;
+    let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx, link_secs).await?;
     let (name, session) = (email::key(&to), keys::digest(&req.session_id));
-    let issued = inner::call(&cx, IssueLinkRequest { name: name.clone(), email: to.clone(), session }).await?;
+    let lifetime_secs = if link_secs == LINK_SECS_2026 { 0 } else { link_secs };
+    let proof = if options.before_sign_up.is_empty() { String::new() } else { req.proof };
+    let issue = IssueLinkRequest { name: name.clone(), email: to.clone(), session, lifetime_secs, proof };
+    let issued = inner::call(&cx, issue).await?;
     let fill = |text: &str, token: &str| text.replace(mails::LINK, &format!("{page}#sign_in={token}"));
     mails::deliver(&cx, destination, Mail { to, from_name, subject, text, ..Mail::default() }, name, issued, &fill)
         .await
 }
 
-async fn enabled_pages(cx: &Cx) -> Result<Vec<String>> {
-    let pages = options::load(cx).await?.magic_link_urls;
-    options::require(!pages.is_empty(), "magic_link_urls").map(|()| pages)
+async fn enabled_options(cx: &Cx) -> Result<SignInOptions> {
+    let options = options::load(cx).await?;
+    options::require(!options.magic_link_urls.is_empty(), "magic_link_urls").map(|()| options)
 }
 
 pub fn issue(tx: &mut Tx, req: IssueLinkRequest) -> Result<Issued> {
@@ -46,20 +53,32 @@ pub fn issue(tx: &mut Tx, req: IssueLinkRequest) -> Result<Issued> {
     let secret = draw::code(tx, keys::ALPHANUMERIC, SECRET_CHARS);
     let token = format!("{}.{secret}", BASE64.encode(email::ascii(&req.email)));
     let link = Link { email: req.email, session: req.session };
-    tx.put_at_until(&LINKS, &keys::digest(&token), &link, tx.now().plus(LIFETIME))?;
+    let lifetime = if req.lifetime_secs == 0 { LIFETIME_MAX } else { Duration::from_secs(req.lifetime_secs.into()) };
+    let (digest, end) = (keys::digest(&token), tx.now().plus(lifetime));
+    tx.put_at_until(&LINKS, &digest, &link, end)?;
+    if !req.proof.is_empty() {
+        tx.put_at_until(&LINK_PROOFS, &digest, &req.proof, end)?;
+    }
     Ok(Issued { token, mail_id: tx.new_id() })
 }
 
 pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInWithLinkRequest) -> Result<SignInResponse> {
-    enabled_pages(&cx).await?;
-    let SignInWithLinkRequest { token, totp_code: code, device, session_id, keep_password, password } = req;
-    let keep_password = keep_password || !password.is_empty();
+    let options = enabled_options(&cx).await?;
+    let keeps_by_default = Policy::of(&options).links_keep_passwords && !req.remove_password;
+    let keep_password = req.keep_password || !req.password.is_empty() || keeps_by_default;
+    let SignInWithLinkRequest { token, totp_code: code, device, session_id, password, proof, .. } = req;
     if keep_password && !cx.is_active(Format::V6) {
         return Err(UPGRADE_PENDING.refuse("keep_password and password work once every node has been upgraded"));
     }
     let name = email::key(&address_of(&token).ok_or_else(not_valid)?);
+    let session_id = session_rules::present(&cx, &session_id).await?;
     let (link, session) = (keys::digest(&token), keys::digest(&session_id));
     let checked = inner::call(&cx, CheckLinkRequest { name: name.clone(), link: link.clone() }).await?;
+    if checked.key.is_empty() {
+        let proof = if proof.is_empty() { &checked.proof } else { &proof };
+        let applicant = Applicant { method: "link", email: &checked.email, proof, ..Applicant::default() };
+        sign_up_hook::check(&cx, &options, &checked.new_id, applicant).await?;
+    }
     // A guest is signed up only if their own session asked for the link. Otherwise an attacker could send a guest a
     // link for the attacker's address, and so take over the guest's data.
     let guest = if checked.session == session { session_id.as_str() } else { "" };
@@ -101,7 +120,8 @@ async fn user_of(cx: &Cx, link: CheckedLink, guest_session_id: &str) -> Result<S
 
 pub fn check(tx: &mut Tx, req: CheckLinkRequest) -> Result<CheckedLink> {
     let Link { email, session } = tx.get_at(&LINKS, &req.link)?.ok_or_else(not_valid)?;
-    Ok(CheckedLink { email, session, key: sdk::names::holder(tx)?.unwrap_or_default(), new_id: tx.new_id() })
+    let proof = tx.get_at(&LINK_PROOFS, &req.link)?.unwrap_or_default();
+    Ok(CheckedLink { email, session, key: sdk::names::holder(tx)?.unwrap_or_default(), new_id: tx.new_id(), proof })
 }
 
 pub fn spend(tx: &mut Tx, req: SpendLinkRequest) -> Result<Done> {
@@ -131,7 +151,7 @@ pub fn admit(tx: &mut Tx, req: AdmitByLinkRequest) -> Result<Admitted> {
     if !second_factor::passes(tx, req.code)? {
         return Ok(Admitted { password_fits: !removes_password, session: None });
     }
-    tx.put_at_until(&FINISHED, &req.link, &(), tx.now().plus(LIFETIME))?;
+    tx.put_at_until(&FINISHED, &req.link, &(), tx.now().plus(LIFETIME_MAX))?;
     match knows_password {
         true => proof_state::set(tx, Proof::Proved)?,
         false => proof::hand_to_mailbox_owner(tx, &req.session)?,

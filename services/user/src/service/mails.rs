@@ -7,7 +7,8 @@
 
 use super::limits::Rate;
 use super::provider::{self, Destination, MailProvider};
-use super::{email, tokens};
+use super::policy::Policy;
+use super::{email, options, second_factor, tokens};
 use crate::api::{internal::*, internal_sign_in::IssueLinkRequest, *};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::fetch::Url;
@@ -59,7 +60,9 @@ pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerification
 pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailRequest) -> Result<Done> {
     let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
     let lifetime_secs = u32::try_from(req.expiration).ok().filter(|secs| *secs > 0).unwrap_or(1800);
-    send(&cx, provider, mail, token_for(Purpose::Reset, lifetime_secs), &|text, code| text.replace(CODE, code)).await
+    let policy = Policy::of(&options::load_unnumbered(&cx).await?);
+    let purpose = if policy.has_growing_waits { Purpose::LongReset } else { Purpose::Reset };
+    send(&cx, provider, mail, token_for(purpose, lifetime_secs), &|text, code| text.replace(CODE, code)).await
 }
 
 pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkRequest) -> Result<Done> {
@@ -68,7 +71,15 @@ pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkReque
     let page = format!("{scheme}{}/{}", req.address.trim_end_matches('/'), req.endpoint.trim_start_matches('/'));
     check_url("address and endpoint", &page)?;
     let fill = |text: &str, token: &str| text.replace(LINK, &format!("{}/{token}", page.trim_end_matches('/')));
-    send(&cx, provider, mail, token_for(Purpose::MagicLink, 15 * 60), &fill).await
+    let options = options::load_unnumbered(&cx).await?;
+    // `VerifyToken` is a command and cannot read the options, so a user without a required factor gets no link.
+    if options.require_second_factor {
+        let Found { key } = inner::call(&cx.under(" user"), FindRequest { name: email::key(&mail.to) }).await?;
+        if second_factor::factors(&cx, key).await?.lacks_app {
+            return Err(second_factor::required());
+        }
+    }
+    send(&cx, provider, mail, token_for(Purpose::MagicLink, Policy::of(&options).link_secs), &fill).await
 }
 
 fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {

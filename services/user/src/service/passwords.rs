@@ -5,20 +5,27 @@
 //! were being checked at once. It also refuses a password that was changed between the two commands.
 
 use super::credentials::{FAILURES, PASSWORD, Password, replace};
-use super::{email, hashes, keys, options, proof, second_factor, sessions, tokens, unlinking, users};
+use super::policy::PASSWORD_CHARS_MIN;
+use super::session_rules::{self, Opened};
+use super::waits::{self, wrong_credentials};
+use super::{strength, email, hashes, keys, options, proof, second_factor, sessions, tokens, unlinking, users};
 use crate::api::{internal::*, internal_sign_in::StorePasswordRequest, *};
 use sdk::prelude::*;
 use service_otp::draw;
 use service_support_common::inner;
 
-const CHARS_MIN: usize = 8;
-
 pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
+    let Opened { session, is_restricted } = authenticate(cx, req).await?;
+    if is_restricted { Err(second_factor::required()) } else { Ok(LoginResponse { session }) }
+}
+
+pub async fn authenticate(cx: Cx, req: LoginRequest) -> Result<Opened> {
     let LoginRequest { username, email, password, code, device, ip } = req;
     let name = users::name_key(&username, &email).ok_or_else(|| MISSING_FIELD.because("missing username or email"))?;
     let Found { key } = inner::call(&cx, FindRequest { name: name.clone() }).await?;
     let asked = ChallengeRequest { key: key.clone(), name, password: password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
+    let attempt = salt.clone();
     let prepare = prepare_for_hashing(&cx);
     let check = move || {
         let matched = hashes::matching_form(&password, &hash);
@@ -30,12 +37,12 @@ pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
         matched.map(|_| (stamp, rehash))
     };
     let (stamp, rehash) = cx.compute(check).await?.unwrap_or_default();
-    let session = open_session(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await?;
-    Ok(LoginResponse { session })
+    waits::admit(&cx, &options::load_unnumbered(&cx).await?, &key, &attempt, !stamp.is_empty()).await?;
+    open_session(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await
 }
 
 /// Logs in a user who has just signed up with this password hash, without hashing the password again.
-pub async fn first_session(cx: &Cx, key: String, hash: &str) -> Result<Session> {
+pub async fn first_session(cx: &Cx, key: String, hash: &str) -> Result<Opened> {
     let current = inner::call(cx, ChallengeRequest { key: key.clone(), ..ChallengeRequest::default() }).await?;
     let stamp = if current.hash == hash { current.stamp } else { String::new() };
     open_session(cx, AdmitRequest { key, stamp, ..AdmitRequest::default() }).await
@@ -48,9 +55,9 @@ pub async fn check(cx: &Cx, key: String, password: String) -> Result<String> {
     cx.compute(move || hashes::matching_form(&password, &hash).map(|_| stamp).unwrap_or_default()).await
 }
 
-async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Session> {
+async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Opened> {
     match inner::call(cx, req).await? {
-        Admitted { session: Some(session), .. } => options::with_length(cx, session).await,
+        Admitted { session: Some(session), .. } => session_rules::apply_to_new(cx, session).await,
         Admitted { password_fits: true, .. } => Err(SECOND_FACTOR.because(second_factor::NEEDED)),
         Admitted { .. } => Err(wrong_credentials()),
     }
@@ -58,21 +65,27 @@ async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Session> {
 
 pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done> {
     let UpdatePasswordRequest { user_id, old_password, new_password, confirm_password } = req;
-    check_new(&new_password, &confirm_password)?;
+    check_confirmed(&new_password, &confirm_password)?;
     let key = keys::of_id(&user_id);
+    let options = options::load_unnumbered(&cx).await?;
+    check_strength(&cx, &options, &key, "new_password", &new_password).await?;
     let asked = ChallengeRequest { key: key.clone(), name: String::new(), password: old_password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
+    let attempt = salt.clone();
     let new_password = prepare_for_hashing(&cx)(&new_password);
     // The new hash is made whether or not the old password is right, as in `login`.
     let check =
         move || (hashes::matching_form(&old_password, &hash).map(|_| stamp), hashes::make(&new_password, &salt));
     let (stamp, hash) = cx.compute(check).await?;
+    waits::admit(&cx, &options, &key, &attempt, stamp.is_some()).await?;
     let Verdict { accepted } = inner::call(&cx, RekeyRequest { key, stamp: stamp.unwrap_or_default(), hash }).await?;
     if accepted { Ok(Done {}) } else { Err(wrong_credentials()) }
 }
 
 pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
-    check_new(&req.new_password, &req.confirm_password)?;
+    check_confirmed(&req.new_password, &req.confirm_password)?;
+    // The username is not compared, because the refusal would reveal it to a caller who has no code.
+    strength::check(&options::load_unnumbered(&cx).await?, "new_password", &req.new_password, &[&req.email])?;
     let Found { key } = inner::call(&cx, FindRequest { name: email::key(&req.email) }).await?;
     let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
     let hash = hash(&cx, req.new_password, salt).await?;
@@ -82,10 +95,11 @@ pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
 
 /// A retry draws the same salt, so it gets the stored reply and ends no session that was opened meanwhile.
 pub async fn set_password(cx: Cx, req: SetPasswordRequest) -> Result<Done> {
-    check_length("password", &req.password)?;
+    let key = keys::of_id(&req.user_id);
+    check_strength(&cx, &options::load_unnumbered(&cx).await?, &key, "password", &req.password).await?;
     let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
     let hash = hash(&cx, req.password, salt).await?;
-    inner::call(&cx, StorePasswordRequest { key: keys::of_id(&req.user_id), hash }).await
+    inner::call(&cx, StorePasswordRequest { key, hash }).await
 }
 
 pub async fn hash(cx: &Cx, password: String, salt: String) -> Result<String> {
@@ -102,28 +116,26 @@ fn prepare_for_hashing(cx: &Cx) -> fn(&str) -> String {
 /// Checks that a new user has either a valid password or a valid hash.
 pub fn check_first(password: &str, hash: &str) -> Result<()> {
     match (password, hash) {
-        (password, "") => check_length("password", password),
+        (password, "") => strength::check_length("password", password, PASSWORD_CHARS_MIN),
         ("", hash) => hashes::check_import(hash),
         _ => Err(BAD_HASH.because("give password or password_hash, not both")),
     }
 }
 
-fn check_new(password: &str, again: &str) -> Result<()> {
+fn check_confirmed(password: &str, again: &str) -> Result<()> {
     if hashes::normalize(password) != hashes::normalize(again) {
         return Err(PASSWORDS_DIFFER.because("confirm_password does not match new_password"));
-    }
-    check_length("new_password", password)
-}
-
-fn check_length(field: &str, password: &str) -> Result<()> {
-    if password.chars().count() < CHARS_MIN {
-        return Err(SHORT_PASSWORD.because(format!("{field} is too short: at least {CHARS_MIN} characters")));
     }
     Ok(())
 }
 
-fn wrong_credentials() -> Error {
-    WRONG_CREDENTIALS.because("unauthorized: unknown user or wrong password")
+/// Checks the new password of an existing user.
+async fn check_strength(cx: &Cx, options: &SignInOptions, key: &str, field: &str, password: &str) -> Result<()> {
+    let user = match inner::call(&cx.under(" names"), ShowRequest { key: key.into(), name: String::new() }).await {
+        Err(error) if error.is(&NOT_FOUND) => Account::default(),
+        shown => shown?.account,
+    };
+    strength::check(options, field, password, &[&user.email, &user.username])
 }
 
 fn salt(tx: &mut Tx) -> String {
@@ -169,6 +181,7 @@ pub fn admit(tx: &mut Tx, req: AdmitRequest) -> Result<Admitted> {
     }
     let session = sessions::open(tx, account.id, req.device, req.ip)?;
     proof::opened_with_password(tx, &session)?;
+    waits::signed_in(tx)?;
     Ok(Admitted { password_fits: true, session: Some(session) })
 }
 

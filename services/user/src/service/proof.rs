@@ -134,16 +134,6 @@ pub fn opened_with_password(tx: &mut Tx, session: &Session) -> Result<()> {
     tx.put_at_until(&WITH_PASSWORD, &keys::digest(&session.id), &(), sessions::time(session.expires))
 }
 
-/// Makes a session's row in [`WITH_PASSWORD`] last as long as the session.
-pub fn session_end_moved(tx: &mut Tx, handle: &str, end: Time) -> Result<()> {
-    let handle = handle.to_owned();
-    if tx.get_at(&WITH_PASSWORD, &handle)?.is_some() {
-        tx.put_at_until(&WITH_PASSWORD, &handle, &(), end)
-    } else {
-        Ok(())
-    }
-}
-
 /// Accepts a verification token as evidence that the signed-in user owns their mailbox. A token's row is deleted when
 /// the address changes, so a token that still has a row was sent to the current address.
 pub fn prove(tx: &mut Tx, req: ProveRequest) -> Result<Done> {

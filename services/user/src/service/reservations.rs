@@ -5,7 +5,7 @@
 //! same pair cannot each hold one half and both fail.
 
 use super::users::{self, ACCOUNT, GUEST_TIMER, names_of, need, save};
-use super::{credentials, email, erasure, identity_rows, imported, keys, proof_state, sessions, tokens};
+use super::{announcements, credentials, email, erasure, identity_rows, imported, keys, proof_state, sessions, tokens};
 use crate::api::*;
 use sdk::names::{self, Claimed, Names};
 use sdk::prelude::*;
@@ -111,7 +111,7 @@ fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
     }
     tx.delete(&PENDING)?;
     match pending {
-        Pending::SignUp { account, hash } => created(tx, &account, hash),
+        Pending::SignUp { account, hash } => created(tx, &account, hash).and_then(|()| announcements::signed_up(tx, &account)),
         Pending::Change(change) => apply(tx, change),
         Pending::Upgrade { change, hash } => upgraded(tx, change, hash),
         Pending::Import { account, hash } => imported::mark(tx, &account).and_then(|()| created(tx, &account, hash)),
@@ -168,5 +168,6 @@ fn upgraded(tx: &mut Tx, change: Change, hash: String) -> Result<()> {
     sessions::end_all(tx);
     tx.cancel_timer(GUEST_TIMER)?;
     credentials::store(tx, hash)?;
+    announcements::signed_up(tx, &account)?;
     save(tx, account)
 }

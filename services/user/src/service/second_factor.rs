@@ -1,9 +1,15 @@
 //! Authenticator apps as a second factor. This module runs the rules of the `otp` service, including its limit on wrong
 //! codes, on the user's own entity. A code is therefore used up in the commit that opens the session, and the app is
 //! deleted with its user.
+//!
+//! With the option `require_second_factor`, a user without an app gets a restricted session. Only the session in which
+//! the first code is entered becomes a full one. The others end, because they could otherwise replace the app.
 
 use super::{keys, proof_state, users};
-use crate::api::*;
+use super::sessions::{self, RESTRICTED, SESSIONS, SESSIONS_MAX};
+use crate::api::{internal_policy::*, *};
+use sdk::end_user::SECOND_FACTOR_REQUIRED;
+use service_support_common::inner;
 use sdk::prelude::*;
 use service_otp::{self as otp, apps};
 
@@ -23,8 +29,52 @@ pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
 }
 
 pub fn verify(tx: &mut Tx, req: VerifyTotpRequest) -> Result<VerifyResponse> {
+    confirm(tx, ConfirmTotpRequest::default().code(req.code))
+}
+
+pub fn confirm(tx: &mut Tx, req: ConfirmTotpRequest) -> Result<VerifyResponse> {
     users::need(tx)?;
-    check(tx, req.code)
+    let verdict = check(tx, req.code)?;
+    if verdict.success && tx.scan(&RESTRICTED).first()?.is_some() {
+        for (handle, _) in tx.scan(&SESSIONS).take(SESSIONS_MAX)? {
+            if handle != req.session {
+                tx.delete_at(&SESSIONS, &handle)?;
+            }
+        }
+        tx.delete_table(&RESTRICTED);
+    }
+    Ok(verdict)
+}
+
+pub fn restrict(tx: &mut Tx, req: RestrictRequest) -> Result<Done> {
+    let Some(end) = sessions::end_of(tx, &req.session)? else { return Ok(Done {}) };
+    if !req.is_restricted {
+        tx.delete_at(&RESTRICTED, &req.session)?;
+    } else if tx.get(&apps::APP)?.is_some() {
+        // Another session has set up an app since the handler looked.
+        tx.delete_at(&SESSIONS, &req.session)?;
+    } else {
+        tx.put_at_until(&RESTRICTED, &req.session, &(), sessions::time(end))?;
+    }
+    Ok(Done {})
+}
+
+pub fn read_factors(view: &View, _: ReadFactorsRequest) -> Result<Factors> {
+    let lacks_app = view.get(&users::ACCOUNT)?.is_some() && view.get(&apps::APP)?.is_none();
+    Ok(Factors { lacks_app, is_proved: proof_state::is_proved(view)? })
+}
+
+pub async fn factors(cx: &Cx, key: String) -> Result<Factors> {
+    inner::call(&cx.under(" factors"), ReadFactorsRequest { key }).await
+}
+
+/// Whether the options require a second factor that the user does not have.
+pub async fn is_missing(cx: &Cx, options: &SignInOptions, key: String) -> Result<bool> {
+    Ok(options.require_second_factor && factors(cx, key).await?.lacks_app)
+}
+
+pub fn required() -> Error {
+    SECOND_FACTOR_REQUIRED.because("the user needs an authenticator app: call EnrollTotp and VerifyTotp first")
 }
 
 pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {

@@ -1,7 +1,8 @@
-//! Login sessions. Each is stored under the digest of its id.
+//! Login sessions. Each is stored under the digest of its first id, which is called its handle.
 
-use super::{keys, limits, users};
-use crate::api::*;
+use super::{keys, limits, session_ids, users};
+use crate::api::{internal::Verdict, internal_policy::*, *};
+use sdk::end_user::SECOND_FACTOR_REQUIRED;
 use sdk::prelude::*;
 
 /// The length of a session, unless the account's options set another.
@@ -12,6 +13,8 @@ pub const SESSIONS_MAX: usize = 100;
 const ID_CHARS: usize = 128;
 
 pub static SESSIONS: Table<String, Login> = Table::new("sessions").expiring();
+/// The sessions that work only in this service, because their user lacks a required second factor.
+pub static RESTRICTED: Table<String, ()> = Table::new("restricted_sessions").expiring();
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Login {
@@ -59,9 +62,31 @@ pub fn end_of(rows: &impl Read, handle: &str) -> Result<Option<i64>> {
     Ok(rows.get_at(&SESSIONS, &handle.to_owned())?.map(|login| login.expires))
 }
 
+pub fn is_restricted(rows: &impl Read, handle: &str) -> Result<bool> {
+    Ok(rows.get_at(&RESTRICTED, &handle.to_owned())?.is_some())
+}
+
+pub fn is_current_id(view: &View, IsCurrentIdRequest { session_id: id }: IsCurrentIdRequest) -> Result<Verdict> {
+    Ok(Verdict { accepted: end_of(view, &session_ids::handle(&id))?.is_none() || session_ids::is_current(view, &id)? })
+}
+
+pub fn adopt_id(tx: &mut Tx, AdoptIdRequest { session_id: id }: AdoptIdRequest) -> Result<Verdict> {
+    let handle = session_ids::handle(&id);
+    let accepted = session_ids::is_valid(tx, &id)?;
+    match end_of(tx, &handle)? {
+        Some(end) if accepted => tx.put_at_until(&session_ids::CURRENT, &handle, &keys::digest(&id), time(end))?,
+        _ => tx.delete_at(&SESSIONS, &handle)?,
+    }
+    Ok(Verdict { accepted })
+}
+
 pub fn read(view: &View, req: ReadSessionRequest) -> Result<ReadSessionResponse> {
-    let login = view.get_at(&SESSIONS, &keys::digest(&req.session_id))?;
+    let handle = session_ids::handle(&req.session_id);
+    let login = if session_ids::is_valid(view, &req.session_id)? { view.get_at(&SESSIONS, &handle)? } else { None };
     let Login { created, expires, .. } = login.ok_or_else(|| NOT_FOUND.because("session not found"))?;
+    if is_restricted(view, &handle)? {
+        return Err(SECOND_FACTOR_REQUIRED.because("the session's user has not set up an authenticator app yet"));
+    }
     let account = users::need(view)?;
     let session = Session { id: req.session_id, user_id: account.id.clone(), created, expires };
     Ok(ReadSessionResponse { session, account })
@@ -77,7 +102,7 @@ pub fn list(view: &View, _: ListSessionsRequest) -> Result<ListSessionsResponse>
 }
 
 pub fn logout(tx: &mut Tx, req: LogoutRequest) -> Result<Done> {
-    tx.delete_at(&SESSIONS, &keys::digest(&req.session_id))?;
+    tx.delete_at(&SESSIONS, &session_ids::handle(&req.session_id))?;
     Ok(Done {})
 }
 

@@ -90,8 +90,13 @@ pub fn list(view: &View, _: ListMailTemplatesRequest) -> Result<ListMailTemplate
     Ok(ListMailTemplatesResponse { templates: kinds.map(in_use).collect::<Result<_>>()? })
 }
 
-pub async fn magic_link(cx: &Cx) -> Result<MailTemplate> {
-    defaults(cx, &MAGIC_LINK, "", "").await
+/// Returns the template for a link with this lifetime.
+pub async fn magic_link(cx: &Cx, lifetime_secs: u32) -> Result<MailTemplate> {
+    let mut template = defaults(cx, &MAGIC_LINK, "", "").await?;
+    if template.text_content == MAGIC_LINK.text {
+        template.text_content = MAGIC_LINK.text.replace("15 minutes", &format!("{} minutes", lifetime_secs / 60));
+    }
+    Ok(template)
 }
 
 pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailV2Request) -> Result<Done> {

@@ -10,6 +10,8 @@ use subtle::ConstantTimeEq;
 
 const VERIFICATIONS_MAX: usize = 5;
 const CODE_TRIES: u8 = 5;
+/// The `tries_left` of a long code. It has 71 random bits and needs no limit, with which a stranger could cancel it.
+const UNLIMITED_TRIES: u8 = u8::MAX;
 /// A link that is no longer valid still leads to its failure page for this long.
 pub const LINK_KNOWN: Duration = Duration::from_secs(30 * 86_400);
 pub const NOT_VALID: &str = "token is wrong, used or expired";
@@ -20,6 +22,8 @@ pub static RESET_CODE: Row<ResetCode> = Row::new("reset_code").expiring();
 
 /// The links that have been mailed to an address, by the digest of their token.
 pub static LINKS: Table<String, Link> = Table::new("sign_in_links").expiring();
+/// The `proof` with which each of those links was requested, if `before_sign_up` needs it.
+pub static LINK_PROOFS: Table<String, String> = Table::new("sign_in_link_proofs").expiring();
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Verification {
@@ -59,9 +63,10 @@ pub fn issue(tx: &mut Tx, req: IssueRequest) -> Result<Issued> {
             tx.put_at_until(&VERIFICATIONS, &keys::digest(&token), &link, end.plus(LINK_KNOWN))?;
             token
         }
-        Purpose::Reset => {
-            let code = draw::code(tx, keys::ALPHANUMERIC, 8);
-            tx.put_until(&RESET_CODE, &ResetCode { digest: code_digest(tx, &code), tries_left: CODE_TRIES }, end)?;
+        Purpose::Reset | Purpose::LongReset => {
+            let (chars, tries_left) = if purpose == Purpose::Reset { (8, CODE_TRIES) } else { (12, UNLIMITED_TRIES) };
+            let code = draw::code(tx, keys::ALPHANUMERIC, chars);
+            tx.put_until(&RESET_CODE, &ResetCode { digest: code_digest(tx, &code), tries_left }, end)?;
             code
         }
         Purpose::MagicLink => {
@@ -105,6 +110,7 @@ pub fn try_code(tx: &mut Tx, code: &str) -> Result<bool> {
     let Some(held) = tx.get(&RESET_CODE)? else { return Ok(false) };
     let fits = bool::from(held.digest.ct_eq(&code_digest(tx, code)));
     match held.tries_left - 1 {
+        _ if !fits && held.tries_left == UNLIMITED_TRIES => {}
         tries_left @ 1.. if !fits => {
             tx.put_until(&RESET_CODE, &ResetCode { tries_left, ..held }, tx.due(&RESET_CODE)?)?
         }

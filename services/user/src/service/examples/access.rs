@@ -34,5 +34,5 @@ pub fn add(service: Service) -> Service {
 pub fn signed_in(user: Account, session_id: &str, signature: &str) -> SignInResponse {
     let credential = format!("{}.{}.900..{signature}", keys::of_id(&user.id), keys::digest(session_id));
     let access_token = sdk::end_user::access_token("local", &credential);
-    SignInResponse { user, access_token, expires: 900, session_id: session_id.into(), password_removed: false }
+    SignInResponse { user, access_token, expires: 900, session_id: session_id.into(), ..Default::default() }
 }

@@ -8,7 +8,7 @@
 use super::identities;
 use crate::api::{entity_keys::of_token, internal::Found, internal_oidc::*, internal_sign_in::*, *};
 use crate::service::identity_rows::{self, DETAILS, IDENTITIES_MAX, KEY_PREFIX};
-use crate::service::{email, keys, options, proof, sessions, unlinking, users};
+use crate::service::{email, keys, options, proof, session_rules, sessions, unlinking, users};
 use sdk::prelude::*;
 use service_support_common::inner;
 
@@ -17,6 +17,7 @@ pub async fn link(cx: Cx, req: LinkProviderRequest) -> Result<Done> {
     let LinkProviderRequest { state, code, code_verifier, session_id } = req;
     let (identity, ..) =
         super::identify(&cx, &FinishOidcRequest { state, code, code_verifier, ..Default::default() }).await?;
+    let session_id = session_rules::present(&cx, &session_id).await?;
     let (key, session) = (of_token(&session_id), keys::digest(&session_id));
     let Found { key: holder } = inner::call(&cx, ResolveRequest { name: identity.name.clone() }).await?;
     if !holder.is_empty() && holder != key {

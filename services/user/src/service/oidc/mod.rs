@@ -16,7 +16,8 @@ mod presets;
 pub mod providers;
 pub mod state;
 
-use super::{access, email, identity_rows, keys, second_factor};
+use super::sign_up_hook::{self, Applicant};
+use super::{options, session_rules, access, email, identity_rows, keys, second_factor};
 use crate::api::{internal::*, internal_oidc::*, internal_sign_in::UpgradeGuestRequest, *};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::EndUser;
@@ -30,7 +31,8 @@ pub static EXCHANGED: Row<Identity> = Row::new("oidc_exchanged").expiring();
 
 pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<SignInResponse> {
     let (identity, attempt, new_id) = identify(&cx, &req).await?;
-    let key = user_of(&cx, identity.clone(), new_id, &req.session_id).await?;
+    let session_id = session_rules::present(&cx, &req.session_id).await?;
+    let key = user_of(&cx, identity.clone(), new_id, &session_id, &req.proof).await?;
     let (name, owned_email) = (identity.name, if identity.is_authoritative { identity.email } else { String::new() });
     let admit = AdmitIdentityRequest { key, name, attempt, code: req.totp_code, device: req.device, owned_email };
     let session = inner::call(&cx, admit).await?.session.ok_or_else(second_factor::totp_code_needed)?;
@@ -54,7 +56,7 @@ async fn identify(cx: &Cx, req: &FinishOidcRequest) -> Result<(Identity, String,
 /// Returns the key of the identity's user. A new identity is linked to the user who has its email address, if
 /// [`identities::link`] allows that. If no user has that address, it is given to the guest who has the session, or else
 /// to a new user with `new_id`.
-async fn user_of(cx: &Cx, mut identity: Identity, new_id: String, session_id: &str) -> Result<String> {
+async fn user_of(cx: &Cx, mut identity: Identity, new_id: String, session_id: &str, proof: &str) -> Result<String> {
     let Found { key } = inner::call(cx, ResolveRequest { name: identity.name.clone() }).await?;
     if !key.is_empty() {
         return Ok(key);
@@ -64,7 +66,9 @@ async fn user_of(cx: &Cx, mut identity: Identity, new_id: String, session_id: &s
     }
     let Found { mut key } = inner::call(cx, ResolveRequest { name: email::key(&identity.email) }).await?;
     if key.is_empty() {
-        let Identity { email, profile, .. } = identity.clone();
+        let Identity { email, profile, provider, .. } = identity.clone();
+        let applicant = Applicant { method: "provider", email: &email, username: "", profile: profile.clone(), provider: &provider, proof };
+        sign_up_hook::check(cx, &options::load_unnumbered(cx).await?, &new_id, applicant).await?;
         let upgrade = UpgradeGuestRequest::default().email(email.clone()).profile(profile.clone());
         if let Some(guest) = access::try_upgrade(cx, session_id, &new_id, upgrade).await? {
             key = guest;
