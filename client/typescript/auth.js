@@ -6,7 +6,8 @@ import { asCommonsError, nodeError, randomKey } from "./transport.js";
 /**
  * @import { CallOptions, Options, Transport } from "./transport.js"
  * @import { User } from "./types.js"
- * @typedef {{ user: User, access_token: string, expires: string | number, session_id: string, password_removed?: boolean }} SignedIn
+ * @typedef {{ user: User, access_token: string, expires: string | number, session_id: string, password_removed?: boolean,
+ *   needs_second_factor?: boolean }} SignedIn
  * @typedef {SignedIn & { renewAt: number }} Stored `renewAt` is in milliseconds on this device's clock.
  */
 
@@ -18,13 +19,21 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const VERIFIER_KEY = "commons.verifier";
 /** It holds the id of the user who is linking a provider, and is missing during an ordinary sign-in. */
 const LINKING_KEY = "commons.linking";
+/** It holds the proof for `before_sign_up` while the browser is at a provider. */
+const PROOF_KEY = "commons.proof";
 const PROVIDER_PARAMETERS = ["state", "code", "error", "error_description", "iss", "session_state"];
 const LINK_PREFIX = "#sign_in=";
 /** After these errors the page can ask the user for more, and call `finishSignIn` again. */
-const REPEATABLE = ["second_factor", "sign_in_again", "password_needed", "too_many_logins"];
+const REPEATABLE = ["second_factor", "sign_in_again", "password_needed", "too_many_logins", "sign_up_refused", "sign_up_check_failed"];
 
 /** @type {(reason: string, detail: string) => Error} */
 const unauthorized = (reason, detail) => nodeError({ detail, code: 401, reason, outcome: "not_run", source: "client" });
+
+/**
+ * Returns the part of a session's id that no renewal changes.
+ * @type {(stored: Stored | undefined) => string | undefined}
+ */
+const firstId = (stored) => stored?.session_id?.split(".")[0];
 
 /** One sign-in. A call or stream stays with the session under which it began, so it never runs as somebody else. */
 export class Session {
@@ -114,6 +123,23 @@ export class Auth {
     return this.#session?.stored.password_removed ?? false;
   }
 
+  get needsSecondFactor() {
+    return this.#session?.stored.needs_second_factor ?? false;
+  }
+
+  /**
+   * @param {string} code
+   * @param {CallOptions} [options]
+   */
+  async verifyTotp(code, options) {
+    const session = this.#session;
+    if (!session) throw unauthorized("sign_in_required", "verifyTotp needs a user who is signed in");
+    const request = { user_id: session.stored.user.id, code };
+    const { success } = await this.#transport.write("/v1/user/VerifyTotp", request, { ...options, session });
+    if (success && session.stored.needs_second_factor) await this.#refresh(session);
+    return success;
+  }
+
   /**
    * @param {object} request
    * @param {CallOptions} [options]
@@ -130,27 +156,27 @@ export class Auth {
     return this.#begin("SignIn", request, options);
   }
 
-  /** @param {CallOptions} [options] */
-  async signInAsGuest(options) {
+  /** @param {CallOptions & { proof?: string }} [options] */
+  async signInAsGuest({ proof, ...options } = {}) {
     // A guest's session is their only way in, so a second click must not replace it.
-    return this.user ?? this.#begin("SignInAsGuest", {}, options);
+    return this.user ?? this.#begin("SignInAsGuest", { proof }, options);
   }
 
   /**
-   * @param {{ email: string, redirectUrl?: string }} request
+   * @param {{ email: string, redirectUrl?: string, proof?: string }} request
    * @param {CallOptions} [options]
    */
-  async sendLink({ email, redirectUrl }, options) {
-    const request = { email, redirect_url: redirectUrl, session_id: this.#guestSessionId };
+  async sendLink({ email, redirectUrl, proof }, options) {
+    const request = { email, redirect_url: redirectUrl, session_id: this.#guestSessionId, proof };
     await this.#transport.write("/v1/user/SendSignInLink", request, options);
   }
 
   /**
    * @param {string} provider
-   * @param {{ redirectUrl?: string }} [options]
+   * @param {{ redirectUrl?: string, proof?: string }} [options]
    */
-  signInWith(provider, { redirectUrl } = {}) {
-    return this.#visit(provider, redirectUrl);
+  signInWith(provider, { redirectUrl, proof } = {}) {
+    return this.#visit(provider, { redirectUrl, proof });
   }
 
   /**
@@ -159,15 +185,14 @@ export class Auth {
    */
   async link(provider, { redirectUrl } = {}) {
     if (!this.user) throw unauthorized("sign_in_required", "link needs a user who is signed in");
-    return this.#visit(provider, redirectUrl, this.user.id);
+    return this.#visit(provider, { redirectUrl, linkingUserId: this.user.id });
   }
 
   /**
    * @param {string} provider
-   * @param {string} [redirectUrl]
-   * @param {string} [linkingUserId]
+   * @param {{ redirectUrl?: string, linkingUserId?: string, proof?: string }} options
    */
-  async #visit(provider, redirectUrl = location.origin + location.pathname, linkingUserId = undefined) {
+  async #visit(provider, { redirectUrl = location.origin + location.pathname, linkingUserId, proof }) {
     if (!crypto.subtle) throw new Error("signInWith needs a page that is served over HTTPS or from localhost");
     const verifier = randomKey() + randomKey();
     const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier)));
@@ -177,15 +202,18 @@ export class Auth {
     sessionStorage.setItem(VERIFIER_KEY, verifier);
     if (linkingUserId) sessionStorage.setItem(LINKING_KEY, linkingUserId);
     else sessionStorage.removeItem(LINKING_KEY);
+    if (proof) sessionStorage.setItem(PROOF_KEY, proof);
+    else sessionStorage.removeItem(PROOF_KEY);
     location.assign(url);
   }
 
-  /** @param {CallOptions & { totpCode?: string, keepPassword?: boolean, password?: string }} [options] */
-  async finishSignIn({ totpCode, keepPassword, password, ...options } = {}) {
+  /** @param {CallOptions & { totpCode?: string, keepPassword?: boolean, removePassword?: boolean, password?: string, proof?: string }} [options] */
+  async finishSignIn({ totpCode, keepPassword, removePassword, password, proof, ...options } = {}) {
     const url = new URL(location.href);
-    const proofs = { totp_code: totpCode, session_id: this.#session?.stored.session_id };
+    const proofs = { totp_code: totpCode, session_id: this.#session?.stored.session_id, proof };
     if (url.hash.startsWith(LINK_PREFIX)) {
-      const request = { token: url.hash.slice(LINK_PREFIX.length), ...proofs, keep_password: keepPassword, password };
+      const choice = { keep_password: keepPassword, remove_password: removePassword, password };
+      const request = { token: url.hash.slice(LINK_PREFIX.length), ...proofs, ...choice };
       const signIn = this.#begin("SignInWithLink", request, options);
       return afterwards(signIn, () => history.replaceState(history.state, "", url.href.slice(0, -url.hash.length)));
     }
@@ -193,8 +221,9 @@ export class Auth {
     const isReturn = url.searchParams.get("state") && (url.searchParams.get("code") || url.searchParams.get("error"));
     const verifier = isReturn && sessionStorage.getItem(VERIFIER_KEY);
     if (!verifier) return null;
+    proofs.proof ??= sessionStorage.getItem(PROOF_KEY) ?? undefined;
     return afterwards(this.#finishVisit(url, verifier, proofs, options), () => {
-      for (const key of [VERIFIER_KEY, LINKING_KEY]) sessionStorage.removeItem(key);
+      for (const key of [VERIFIER_KEY, LINKING_KEY, PROOF_KEY]) sessionStorage.removeItem(key);
       for (const name of PROVIDER_PARAMETERS) url.searchParams.delete(name);
       history.replaceState(history.state, "", url);
     });
@@ -203,7 +232,7 @@ export class Auth {
   /**
    * @param {URL} url
    * @param {string} verifier
-   * @param {{ totp_code?: string, session_id?: string }} proofs
+   * @param {{ totp_code?: string, session_id?: string, proof?: string }} proofs
    * @param {CallOptions} options
    */
   async #finishVisit(url, verifier, proofs, options) {
@@ -267,9 +296,11 @@ export class Auth {
   /** @param {Session} session */
   async #refresh(session) {
     if (session !== this.#session) return;
+    if (this.#adoptNewerId(session) && (session !== this.#session || session.stored.renewAt > Date.now())) return;
     try {
-      const reply = await this.#transport.write("/v1/user/Refresh", { session_id: session.stored.session_id });
-      if (session === this.#session) this.#save(reply);
+      const sent = session.stored.session_id;
+      const reply = await this.#transport.write("/v1/user/Refresh", { session_id: sent });
+      if (session === this.#session && !this.#adoptNewerId(session) && session.stored.session_id === sent) this.#save(reply);
     } catch (error) {
       if (session !== this.#session) return;
       // Only a refusal ends the session. It survives a lost connection, an outage and a rate limit.
@@ -278,12 +309,30 @@ export class Auth {
     }
   }
 
+  /**
+   * Takes over the id that another tab has got for this session, and returns whether there is one. A tab that has slept
+   * may have missed it, and sending a replaced id would end the session.
+   * @param {Session} session
+   */
+  #adoptNewerId({ stored }) {
+    const shared = this.#read();
+    if (!shared || firstId(shared) !== firstId(stored)) return false;
+    if (shared.session_id === stored.session_id || Number(shared.expires) < Number(stored.expires)) return false;
+    this.#use(shared);
+    return true;
+  }
+
   #load() {
+    this.#use(this.#read());
+  }
+
+  /** @returns {Stored | undefined} */
+  #read() {
     try {
       const stored = JSON.parse(this.#storage?.getItem(this.#key) ?? "null");
-      this.#use(stored?.access_token && stored.user ? stored : undefined);
+      return stored?.access_token && stored.user ? stored : undefined;
     } catch {
-      this.#use(undefined);
+      return undefined;
     }
   }
 
@@ -306,7 +355,8 @@ export class Auth {
     if (stored) this.#planRenewal(stored.renewAt - Date.now());
     this.#hadSession ||= Boolean(stored);
     for (const listener of this.#updateListeners) queueMicrotask(listener);
-    if (stored?.session_id === this.#session?.stored.session_id) {
+    // Setting up a required second factor completes a sign-in, so listeners hear of it.
+    if (firstId(stored) === firstId(this.#session?.stored) && Boolean(stored?.needs_second_factor) === this.needsSecondFactor) {
       if (stored && this.#session) this.#session.stored = stored;
       return;
     }

@@ -173,30 +173,37 @@ export interface Auth {
   readonly user: User | null;
   /** Whether the magic link that opened this session removed the user's password. */
   readonly passwordRemoved?: boolean;
+  /** Whether the session works only in the `user` service until the user has set up a required second factor. */
+  readonly needsSecondFactor?: boolean;
+  /** Checks the first code of the app from `user.enrollTotp`, and returns whether it was right. That ends `needsSecondFactor`. */
+  verifyTotp(code: string, options?: CallOptions): Promise<boolean>;
   /** Returns the user's access token, which is renewed first if that is due. Send it to your app's module as a bearer token. */
   accessToken(): Promise<string | null>;
-  /** Creates a user and signs them in. A guest keeps their id. */
+  /** Creates a user and signs them in. A guest keeps their id. Here and below, `proof` goes to the code of `before_sign_up`. */
   signUp(
-    request: { email: string; password: string; username?: string; profile?: User["profile"] },
+    request: { email: string; password: string; username?: string; profile?: User["profile"]; proof?: string },
     options?: CallOptions,
   ): Promise<User>;
   /** `code` is the second factor, if the user has one. */
   signIn(request: { email: string; password: string; code?: string }, options?: CallOptions): Promise<User>;
   /** Creates a guest, unless somebody is signed in already. The account must allow `guests`. */
-  signInAsGuest(options?: CallOptions): Promise<User>;
+  signInAsGuest(options?: CallOptions & { proof?: string }): Promise<User>;
   /** Mails a link that signs its recipient in or up. It leads to one of the account's `magic_link_urls`. */
-  sendLink(request: { email: string; redirectUrl?: string }, options?: CallOptions): Promise<void>;
+  sendLink(request: { email: string; redirectUrl?: string; proof?: string }, options?: CallOptions): Promise<void>;
   /** Sends the browser to a provider, which sends it back to `redirectUrl`. Default: this page. */
-  signInWith(provider: string, options?: { redirectUrl?: string }): Promise<void>;
+  signInWith(provider: string, options?: { redirectUrl?: string; proof?: string }): Promise<void>;
   /** Works like `signInWith`, but adds the provider to the current user. The account must allow `linking`. */
   link(provider: string, options?: { redirectUrl?: string }): Promise<void>;
   /**
    * Completes `signInWith`, `link` or `sendLink` on the page that the provider or the link has opened. On any other page
    * it returns `null`. After the error `second_factor`, call it again with `totpCode`. After `sign_in_again`, call it
-   * again once the user has signed in. With `keepPassword`, a link that would remove the user's password fails with
-   * `password_needed`. Then call it again with `password`, or with neither.
+   * again once the user has signed in. After `sign_up_refused`, you can call it again with another `proof`.
+   * In edition 2027 or with `keepPassword`, a link that would remove the user's password fails with `password_needed`.
+   * Then call it again with only `password` or `removePassword`.
    */
-  finishSignIn(options?: CallOptions & { totpCode?: string; keepPassword?: boolean; password?: string }): Promise<User | null>;
+  finishSignIn(
+    options?: CallOptions & { totpCode?: string; keepPassword?: boolean; removePassword?: boolean; password?: string; proof?: string },
+  ): Promise<User | null>;
   /** Deletes the current user, who must be a guest or have signed in within 10 minutes. It needs `self_deletion`. */
   deleteUser(options?: CallOptions): Promise<void>;
   /** Forgets the session at once, and then ends it on the node. */
