@@ -1,6 +1,9 @@
 mod access;
 mod accounts;
 mod authority;
+mod edition;
+mod example_values;
+mod guessing;
 mod guests;
 mod import;
 mod linking;
@@ -15,6 +18,7 @@ mod proof;
 mod provider;
 mod races;
 mod set_password;
+mod sign_ups;
 mod spellings;
 mod templates;
 
@@ -26,6 +30,7 @@ use service_user::*;
 use std::time::Duration;
 
 const PASSWORD: &str = "Password1";
+const STRONG: &str = "a long password";
 /// The hash of the password `U*U`, from Openwall's test vectors. Importing it avoids computing a hash.
 const BCRYPT: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
 const JOE: &str = "joe@example.com";
@@ -131,6 +136,20 @@ fn signed_in_joe(on: &Sandbox) -> EndUser {
 fn everything() -> SignInOptions {
     let options = SignInOptions::default().guests(true).magic_link_urls(vec![PAGE.into()]).linking(true);
     options.self_deletion(true).deletion_topic("deleted".into()).sliding_sessions(true)
+}
+
+fn edition_2027() -> SignInOptions {
+    everything().edition(2027)
+}
+
+fn reset_code(on: &Sandbox) -> String {
+    on.call(SendPasswordResetEmailV2Request::default().email(JOE.into())).unwrap();
+    last_mail(on).lines().nth(2).unwrap().into()
+}
+
+fn reset(on: &Sandbox, code: &str, password: &str) -> Result<Done> {
+    let [email, code, new_password, confirm_password] = [JOE, code, password, password].map(String::from);
+    on.call(ResetPasswordRequest { email, code, new_password, confirm_password })
 }
 
 fn enable(on: &Sandbox, options: SignInOptions) {

@@ -1,0 +1,102 @@
+//! The rules for new passwords, and the waits after wrong ones.
+
+use super::*;
+
+fn set_password(on: &Sandbox, password: &str) -> Result<Done> {
+    on.call(SetPasswordRequest::default().user_id("1".into()).password(password.into()))
+}
+
+/// Returns a sandbox with edition 2027, in which Joe's password is cheap to check.
+fn with_imported_joe() -> Sandbox {
+    let on = Sandbox::new(service());
+    on.call(imported("1", "joe", JOE)).unwrap();
+    enable(&on, edition_2027());
+    on
+}
+
+#[test]
+fn guessable_passwords_are_refused_and_any_other_characters_are_accepted() {
+    let on = with_imported_joe();
+    let common = ["password", "PASSWORD", "12345678", "iloveyou", "ｐａｓｓｗｏｒｄ", "P@ssw0rd2027!", "passwordpassword"];
+    let patterns = ["        ", "ééééééééé", "xyzxyzxyz", "mnopqrstuv", "9876543210"];
+    for password in [&common[..], &patterns, &[JOE, "Joe@Example.com1", "joe2027!"]].concat() {
+        assert!(set_password(&on, password).is_err_and(|error| error.is(&WEAK_PASSWORD)), "{password:?}");
+    }
+    for password in [STRONG, "830571946205", "雨の日に傘を忘れた", &keys::digest("64 characters")] {
+        set_password(&on, password).unwrap();
+    }
+    let list = include_str!("../../data/common_passwords.txt");
+    assert!(list.lines().is_sorted() && list == list.to_lowercase(), "the list is searched by bisection");
+}
+
+#[test]
+fn every_way_to_set_a_password_applies_the_options_and_the_old_password_keeps_working() {
+    let on = with_joe(service());
+    enable(&on, edition_2027().min_password_length(10).forbidden_password_words(vec!["Photos".into()]));
+    let code = reset_code(&on);
+    for (password, reason) in [("xk3vq9zt2", SHORT_PASSWORD), ("basketball", WEAK_PASSWORD), ("my PHOTOS key", WEAK_PASSWORD)] {
+        let ada = imported("2", "ada", "ada@example.com");
+        refused(on.call(SignUpRequest::default().email(ada.email.clone()).password(password.into())), reason);
+        refused(on.call(CreateRequest { password: password.into(), password_hash: String::new(), ..ada }), reason);
+        refused(change_password(&on, PASSWORD, password, password), reason);
+        refused(set_password(&on, password), reason);
+        refused(reset(&on, &code, password), reason);
+    }
+    on.advance(secs(3650 * 86_400));
+    login(&on, "joe", PASSWORD).unwrap();
+}
+
+#[test]
+fn an_option_overrides_the_default_of_either_edition() {
+    let on = with_imported_joe();
+    for (edition, option, is_accepted) in
+        [(2027, Some(false), true), (0, None, false), (2026, None, true), (2026, Some(true), false)]
+    {
+        enable(&on, SignInOptions::default().edition(edition).refuse_common_passwords(option));
+        assert_eq!(set_password(&on, "password").is_ok(), is_accepted, "{edition} {option:?}");
+    }
+}
+
+#[test]
+fn waits_double_up_to_an_hour_for_known_and_unknown_users_and_are_forgotten_after_a_day() {
+    for (name, pause, next) in [("joe", 86_399, TOO_MANY_LOGINS), ("nobody", 86_400, WRONG_CREDENTIALS)] {
+        let on = with_imported_joe();
+        for wait in [0, 0, 0, 0, 30, 60, 120, 240, 480, 960, 1920, 3600] {
+            refused(login(&on, name, "wrong"), WRONG_CREDENTIALS);
+            if wait > 0 {
+                on.advance(secs(wait - 1));
+                let error = login(&on, name, "U*U").unwrap_err();
+                assert!(error.is(&TOO_MANY_LOGINS) && error.retry_after_ms == 1000, "{error:?}");
+                on.advance(secs(1));
+            }
+        }
+        on.advance(secs(pause - 3600));
+        refused(login(&on, name, "wrong"), WRONG_CREDENTIALS);
+        refused(login(&on, name, "wrong"), next);
+    }
+}
+
+#[test]
+fn a_stranger_who_keeps_guessing_cannot_stop_a_reset_or_the_sign_in_after_it() {
+    let on = with_imported_joe();
+    let guess = || (0..6).for_each(|_| drop(login(&on, "joe", "wrong").unwrap_err()));
+    guess();
+    refused(change_password(&on, "U*U", STRONG, STRONG), TOO_MANY_LOGINS);
+    let code = reset_code(&on);
+    assert_eq!(code.len(), 12);
+    (0..6).for_each(|_| drop(refused(reset(&on, "wrong", STRONG), BAD_TOKEN)));
+    reset(&on, &code, STRONG).unwrap();
+    refused(reset(&on, &code, STRONG), BAD_TOKEN);
+    on.advance(secs(299));
+    guess();
+    let session = login(&on, "joe", STRONG).unwrap();
+    guess();
+    refused(login(&on, "joe", STRONG), TOO_MANY_LOGINS);
+    assert!(is_alive(&on, &session));
+
+    // The waits also return if the new password is not used.
+    set_password(&on, STRONG).unwrap();
+    on.advance(secs(300));
+    guess();
+    refused(login(&on, "joe", STRONG), TOO_MANY_LOGINS);
+}
