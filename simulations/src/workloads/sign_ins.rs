@@ -1,5 +1,5 @@
 //! Guests sign up by a magic link and delete themselves, and users are imported, while nodes fail. A retry returns the
-//! first reply, a guest keeps their id, nobody is created twice, and each deletion is published exactly once.
+//! first reply, a guest keeps their id, nobody is created twice, and each change is published exactly once.
 
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
@@ -8,6 +8,7 @@ use sdk::{Request, Service};
 use services::{event, user::*};
 
 const TOPIC: &str = "deleted";
+const CHANGES: &str = "users";
 const ROUNDS_MAX: usize = 10;
 
 /// Makes a call as an end user and repeats it, as a client that has lost the reply would.
@@ -34,6 +35,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let options = SignInOptions::default().guests(true).magic_link_urls(vec!["https://example.com/".into()]);
     let options =
         options.self_deletion(true).deletion_topic(TOPIC.into()).session_seconds(86_400).sliding_sessions(true);
+    let options = options.edition(2027).topic(CHANGES.into());
     must_succeed("the options", client.call(SetSignInOptionsRequest::default().options(options)).await)?;
     for n in (0..ROUNDS_MAX).take_while(|n| *n == 0 || run.goes_on()) {
         deleted.push(visit(&client, &users, n).await?);
@@ -57,6 +59,19 @@ pub async fn run(run: Run) -> Result<(), String> {
             "expected one event for each deleted user of {deleted:?} and as many imported users, \
              but found the events {published:?} and the users {left:?}"
         ));
+    }
+    check_changes(&client, &deleted).await
+}
+
+async fn check_changes(client: &Client, visitors: &[String]) -> Result<(), String> {
+    let read = event::ReadRequest { topic: CHANGES.into(), limit: 100, ..Default::default() };
+    let events = must_succeed("the changes", client.call(read).await)?.events;
+    for id in visitors {
+        let own = events.iter().map(|event| &event.message.0).filter(|message| message["id"] == **id);
+        let kinds: Vec<_> = own.filter_map(|message| message["event"].as_str()).collect();
+        if kinds != ["create_guest", "create", "delete"] {
+            return violation(format!("the user {id} has the events {kinds:?}"));
+        }
     }
     Ok(())
 }
@@ -83,6 +98,12 @@ async fn visit(client: &Client, users: &Service, n: usize) -> Result<String, Str
     let signed_in = check_same_session(twice(client, users, &anonymous, &format!("follow-{n}"), follow).await?)?;
     if signed_in.user.id != guest.user.id {
         return violation(format!("the guest {} became {}", guest.user.id, signed_in.user.id));
+    }
+    let mut session_id = signed_in.session_id;
+    for renewal in 0..2 {
+        let refresh = RefreshRequest::default().session_id(session_id);
+        let [_, retry] = twice(client, users, &anonymous, &format!("rotate-{n}-{renewal}"), refresh).await?;
+        session_id = retry.session_id;
     }
     let listed =
         must_succeed("the sessions", client.call(ListSessionsRequest { user_id: guest.user.id.clone() }).await)?

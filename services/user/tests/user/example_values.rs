@@ -3,7 +3,6 @@
 
 use super::*;
 use serde_json::{Value, json};
-use service_user::internals::provider::OUTBOX;
 use std::collections::BTreeMap;
 
 type Changes = BTreeMap<String, String>;
@@ -24,29 +23,32 @@ fn compare(documented: &Value, actual: &Value, changes: &mut Changes) {
     }
 }
 
-/// Returns the last mailed word of this length. It makes no call, which would change the later values.
-fn mailed(on: &Sandbox, length: usize) -> Option<String> {
-    let mails = on.view("outbox", |view| view.scan(&OUTBOX).take(100)).unwrap();
-    mails.iter().flat_map(|(_, mail)| words(&mail.text, ".")).filter(|word| word.len() == length).last().map(Into::into)
+/// Returns the token that the last of these calls mails. It repeats them, because reading the outbox changes later values.
+fn mailed(calls: &[(&str, Value)], length: usize) -> Value {
+    let on = oidc::for_examples();
+    for (endpoint, request) in calls {
+        on.call_json(endpoint, request.clone()).unwrap();
+    }
+    json!(words(&last_mail(&on), ".").find(|word| word.len() == length))
 }
 
 #[test]
 fn the_random_values_in_the_examples_are_current() {
     let (on, service) = (oidc::for_examples(), service());
     let (mut changes, mut last_reply) = (Changes::new(), Value::Null);
+    let mut calls = vec![];
     for example in service.examples() {
-        if let Some(token) = example.request["token"].as_str().and_then(|token| mailed(&on, token.len())) {
-            compare(&example.request["token"], &json!(token), &mut changes);
+        if let Some(token) = example.request["token"].as_str().filter(|_| !changes.is_empty()) {
+            compare(&json!(token), &mailed(&calls, token.len()), &mut changes);
         }
         if let Some(secret) = last_reply["secret"].as_str() {
             compare(&example.request["code"], &json!(logins::app_code(secret, 1)), &mut changes);
         }
         let request = changes.iter().fold(example.request.to_string(), |text, (old, new)| text.replace(old, new));
-        if example.endpoint == "Events" {
-            on.items(serde_json::from_str::<EventsRequest>(&request).unwrap()).unwrap();
-            continue;
-        }
-        let reply = on.call_json(example.endpoint.trim_end_matches("V2"), serde_json::from_str(&request).unwrap());
+        let request: Value = serde_json::from_str(&request).unwrap();
+        let endpoint = example.endpoint.trim_end_matches("V2");
+        calls.push((endpoint, request.clone()));
+        let reply = on.call_json(endpoint, request);
         last_reply = reply.unwrap_or_else(|error| panic!("{}: {error}, after {changes:#?}", example.title));
         compare(&example.response, &last_reply, &mut changes);
     }
