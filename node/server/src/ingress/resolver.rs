@@ -140,6 +140,9 @@ impl Rights<'_> {
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"));
         };
         self.may_call(installed, name)?;
+        if let Some(user) = &self.user {
+            user.check_second_factor()?;
+        }
         let declared = Declared { installed: installed.clone(), name: name.clone(), user: self.user };
         Ok((self.route.to_endpoint(installed.clone()), Arc::new(Operation::of_package(declared))))
     }

@@ -1,9 +1,9 @@
 //! The internal requests for sessions' lengths, guests, magic links, linking, deletion and imports. They need format 5.
 //! The rules of [`super::internal`] apply.
 
-use super::{PROFILE, PROOF};
 use super::import::IMPORTED_MAX;
 use super::internal_oidc::Identity;
+use super::{PROFILE, PROOF};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 

@@ -4,7 +4,10 @@
 //! session and `TOKEN` is the id of the token under which the user signed in, in Base64. It is valid until it expires
 //! or its session ends. The handle does not reveal the session's id, so an access token cannot renew itself.
 
+use super::policy::Policy;
+use super::sign_up_hook::{self, Applicant};
 use super::{accounts, credentials, email, keys, options, passwords, proof_state, sessions, signatures, users};
+use super::{session_ids, session_rules, strength};
 use crate::api::{entity_keys::of_token, internal::*, internal_sign_in::*, *};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
@@ -19,9 +22,14 @@ const PURPOSE: &str = "access token";
 pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<SignInResponse> {
     let email = email::parse_new(&req.email)?;
     let chosen = (!req.username.trim().is_empty()).then(|| keys::username(&req.username)).transpose()?;
-    passwords::check_first(&req.password, "")?;
+    let options = options::load_unnumbered(&cx).await?;
+    let username = chosen.as_deref().unwrap_or_default();
+    strength::check(&options, "password", &req.password, &[&email, username])?;
     accounts::check_own_profile(&req.profile)?;
     let Drawn { id, salt } = inner::call(&cx, DrawRequest {}).await?;
+    let profile = req.profile.clone();
+    let applicant = Applicant { method: "password", email: &email, username, profile, provider: "", proof: &req.proof };
+    sign_up_hook::check(&cx, &options, &id, applicant).await?;
     let hash = passwords::hash(&cx, req.password, salt).await?;
     let upgrade = UpgradeGuestRequest::default().email(email.clone()).username(chosen.clone().unwrap_or_default());
     let upgrade = upgrade.profile(req.profile.clone()).hash(hash.clone());
@@ -33,30 +41,35 @@ pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<Sign
             key
         }
     };
-    let session = passwords::first_session(&cx, key, &hash).await?;
+    let session = passwords::first_session(&cx, key, &hash).await?.session;
     grant_for(&cx, caller, session.id).await
 }
 
 pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInRequest) -> Result<SignInResponse> {
     let SignInRequest { email, password, code, device } = req;
     let login = LoginRequest { email, password, code, device, ..LoginRequest::default() };
-    let LoginResponse { session } = passwords::login(cx.clone(), login).await?;
+    let session = passwords::authenticate(cx.clone(), login).await?.session;
     grant_for(&cx, caller, session.id).await
 }
 
 pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<SignInResponse> {
-    let granted = grant_for(&cx, caller.clone(), req.session_id.clone()).await?;
-    // Ignore a failure to extend the session. The session is still valid, and the next Refresh tries again.
-    match options::slide(&cx, &req.session_id).await {
-        Ok(true) => grant_for(&cx, caller, req.session_id).await,
-        Ok(false) | Err(_) => Ok(granted),
+    session_rules::present(&cx, &req.session_id).await?;
+    let mut granted = grant_for(&cx, caller.clone(), req.session_id.clone()).await?;
+    // The session stays valid while the options cannot be read, and the next Refresh applies them.
+    let Ok(options) = options::load(&cx).await else { return Ok(granted) };
+    if session_rules::apply_to_renewed(&cx, &options, &granted).await? {
+        granted = grant_for(&cx, caller, req.session_id).await?;
     }
+    // A guest keeps their id, because ending their session by mistake would lose their data.
+    if Policy::of(&options).rotates_session_ids && !users::is_guest(&granted.user) {
+        granted.session_id = session_ids::successor(&granted.session_id, &session_rules::nonce(&cx));
+    }
+    Ok(granted)
 }
 
-/// Applies the account's configured session length to a session that a command has just opened, and returns an access
-/// token for the session.
+/// Applies the account's options to a session that a command has just opened, and returns an access token for it.
 pub async fn grant_for_new(cx: &Cx, caller: EndUser, session: Session) -> Result<SignInResponse> {
-    grant_for(cx, caller, options::with_length(cx, session).await?.id).await
+    grant_for(cx, caller, session_rules::apply_to_new(cx, session).await?.session.id).await
 }
 
 /// Returns an access token for a session. It has the scopes of the token with which this call was made.
@@ -68,13 +81,25 @@ async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<SignI
 /// Creates an access token for a session. The reply's `access_token` holds only the credential, without the token
 /// prefix.
 pub fn grant(view: &View, req: GrantRequest) -> Result<SignInResponse> {
-    let handle = keys::digest(&req.session_id);
+    if !session_ids::is_valid(view, &req.session_id)? {
+        return Err(sessions::ended());
+    }
+    let handle = session_ids::handle(&req.session_id);
     let (user, session_end) = signed_in(view, &handle)?;
-    let expires = session_end.min(users::now_secs(view) + LIFETIME_SECS);
+    let needs_second_factor = sessions::is_restricted(view, &handle)?;
+    // Nodes cache what they know about a token, so a restricted one must differ from the one that follows it.
+    let expires = session_end.min(users::now_secs(view) + LIFETIME_SECS) - i64::from(needs_second_factor);
     let claims = format!("{}.{handle}.{expires}.{}", view.key(), BASE64.encode(req.token));
     let access_token = format!("{claims}.{}", signatures::sign(view, &[PURPOSE, &claims]));
     let password_removed = view.get(&credentials::REMOVED_BY)? == Some(handle);
-    Ok(SignInResponse { user, access_token, expires, session_id: req.session_id, password_removed })
+    Ok(SignInResponse {
+        user,
+        access_token,
+        expires,
+        session_id: req.session_id,
+        password_removed,
+        needs_second_factor,
+    })
 }
 
 pub async fn authenticate(cx: Cx, req: AuthenticateRequest) -> Result<EndUser> {
@@ -106,7 +131,7 @@ fn user_of_session(view: &View, handle: &str, token: String) -> Result<EndUser> 
     let (Account { id, email, verified, .. }, _) = signed_in(view, handle)?;
     let proved_email = if proof_state::is_proved(view)? { email.clone() } else { String::new() };
     let user = EndUser::default().id(id).email(email).verified(verified).proved_email(proved_email);
-    Ok(user.session(handle.into()).token(token))
+    Ok(user.session(handle.into()).token(token).needs_second_factor(sessions::is_restricted(view, handle)?))
 }
 
 /// Returns the session's handle, the expiry and the token's id.

@@ -1,9 +1,9 @@
 //! The endpoints that create, read, change and delete a user's account.
 
 use super::reservations::{Change, Pending, UserNames, abandon, apply, begin};
-use super::users::{self, ACCOUNT, BY_ID, named, names_of, need, now_secs, save};
 use super::sign_up_hook::{self, Applicant};
-use super::{options, strength, email, erasure, imported, keys, passwords, sessions, unlinking};
+use super::users::{self, ACCOUNT, BY_ID, named, names_of, need, now_secs, save};
+use super::{email, erasure, imported, keys, options, passwords, sessions, strength, unlinking};
 use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use sdk::names;
 use sdk::prelude::*;

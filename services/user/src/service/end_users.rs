@@ -1,7 +1,9 @@
 //! The endpoints that an end user may call for their own account. All other endpoints are closed to end users.
 
-use super::keys;
+use super::policy::Policy;
 use super::{access, accounts, email, guests, links, oidc, options, passwords, sessions, visitor_mail};
+use super::{keys, second_factor};
+use crate::api::internal_policy::ConfirmTotpRequest;
 use crate::api::{internal::ProveRequest, internal::ShowRequest, internal_sign_in::DeleteSelfRequest, *};
 use sdk::Audience::{AnyToken, Anybody, SignedIn};
 use sdk::end_user::{CLOSED, NOT_ALLOWED, SIGN_IN_REQUIRED};
@@ -29,7 +31,7 @@ pub fn open(service: Service) -> Service {
         .user_handler(SignedIn, |cx, user, req: LogoutAllRequest| for_self(cx, user, req.user_id.clone(), req))
         .user_handler(SignedIn, |cx, user, req: ListSessionsRequest| for_self(cx, user, req.user_id.clone(), req))
         .user_handler(SignedIn, |cx, user, req: RevokeSessionRequest| for_self(cx, user, req.user_id.clone(), req))
-        .user_handler(SignedIn, |cx, user, req: VerifyTotpRequest| for_self(cx, user, req.user_id.clone(), req))
+        .user_handler(SignedIn, verify_totp)
         .user_handler(SignedIn, enroll_totp)
         .user_handler(SignedIn, disable_totp)
         // Each of these needs one of the account's sign-in options.
@@ -112,21 +114,40 @@ async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) 
     Ok(ListOidcProvidersResponse { providers })
 }
 
-/// Adds an authenticator app, but only if the user's address is verified. That makes it harder to sign up with another
-/// person's address and add a second factor, which locks that person out even after a password reset. The attack
-/// remains possible if a mail scanner follows the verification link, and the application's server must then call
-/// `DisableTotp`.
+/// Adds an authenticator app. Somebody who has signed up with another person's address could lock that person out with
+/// one, even after a password reset. Only a proved address prevents that, because a mail scanner can verify one.
 async fn enroll_totp(cx: Cx, user: EndUser, req: EnrollTotpRequest) -> Result<EnrollResponse> {
     check_self(&user, &req.user_id)?;
-    if !user.verified {
+    if Policy::of(&options::load_unnumbered(&cx).await?).enrolment_needs_proof {
+        // `user` can be two seconds old, and a page enrols straight after the proof.
+        if !second_factor::factors(&cx, keys::of_id(&user.id)).await?.is_proved {
+            return Err(EMAIL_NOT_VERIFIED.because(
+                "prove the email address before adding an authenticator app: pass a mailed token to VerifyEmail with \
+                 the user's access token",
+            ));
+        }
+    } else if !user.verified {
         return Err(EMAIL_NOT_VERIFIED.because("verify the email address before adding an authenticator app"));
     }
     check_recent(&cx, &user).await?;
     inner::call(&cx, req).await
 }
 
+async fn verify_totp(cx: Cx, user: EndUser, req: VerifyTotpRequest) -> Result<VerifyResponse> {
+    check_self(&user, &req.user_id)?;
+    // The option is tested too, so that a retry makes the same call although the restriction has been lifted.
+    if user.needs_second_factor || options::load_unnumbered(&cx).await?.require_second_factor {
+        let key = keys::of_id(&user.id);
+        return inner::call(&cx, ConfirmTotpRequest { key, session: user.session, code: req.code }).await;
+    }
+    inner::call(&cx, req).await
+}
+
 async fn disable_totp(cx: Cx, user: EndUser, req: DisableTotpRequest) -> Result<Done> {
     check_self(&user, &req.user_id)?;
+    if options::load_unnumbered(&cx).await?.require_second_factor {
+        return Err(NOT_ALLOWED.because("a second factor is required: replace the app with EnrollTotp instead"));
+    }
     check_recent(&cx, &user).await?;
     inner::call(&cx, req).await
 }

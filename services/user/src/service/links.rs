@@ -5,9 +5,9 @@
 
 use super::identity_rows::FINISHED;
 use super::mails::{self, MAILS};
+use super::policy::{LINK_SECS_2026, Policy};
 use super::proof_state::{self, Proof};
 use super::provider::MailProvider;
-use super::policy::{LINK_SECS_2026, Policy};
 use super::session_rules;
 use super::sign_up_hook::{self, Applicant};
 use super::tokens::{self, LINK_PROOFS, LINKS, Link};

@@ -6,8 +6,8 @@
 //! node failed before recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
-use super::provider::{self, Destination, MailProvider};
 use super::policy::Policy;
+use super::provider::{self, Destination, MailProvider};
 use super::{email, options, second_factor, tokens};
 use crate::api::{internal::*, internal_sign_in::IssueLinkRequest, *};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};

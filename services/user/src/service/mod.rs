@@ -2,6 +2,7 @@
 
 mod access;
 mod accounts;
+mod announcements;
 pub mod credentials;
 pub mod email;
 mod end_users;
@@ -21,6 +22,7 @@ mod mails;
 mod oidc;
 mod options;
 mod passwords;
+mod policy;
 mod proof;
 mod proof_state;
 pub mod provider;
@@ -28,22 +30,29 @@ mod redemption;
 mod reservations;
 mod restores;
 mod second_factor;
+mod session_ids;
 mod session_length;
+mod session_rules;
 mod sessions;
+mod sign_up_hook;
 mod signatures;
+mod strength;
 mod templates;
 mod tokens;
 mod unlinking;
 mod users;
 mod visitor_mail;
+mod waits;
 
 pub use provider::MailProvider;
 
 use crate::api::internal::ClickRequest;
 use crate::api::*;
+use sdk::end_user::SECOND_FACTOR_REQUIRED;
 use sdk::{EndUser, Reason, Service};
 use service_otp::apps;
 use service_support_common::changes;
+use wire::edition::BAD_EDITION;
 
 /// Returns the `user` service, with the outbox as its mail provider.
 pub fn service() -> Service {
@@ -149,6 +158,11 @@ fn rows(service: Service) -> Service {
         .table(&tokens::LINKS)
         .row(&imported::IMPORTED)
         .row(&imported::DELETED)
+        .row(&waits::WRONG)
+        .row(&waits::SUSPENDED_WAITS)
+        .table(&sessions::RESTRICTED)
+        .table(&session_ids::CURRENT)
+        .table(&tokens::LINK_PROOFS)
 }
 
 fn internal(service: Service) -> Service {
@@ -185,13 +199,13 @@ fn internal(service: Service) -> Service {
         .command(oidc::identities::admit)
         .command(proof::prove)
         .command(session_length::set_end)
-        .command(options::session_opened)
+        .command(session_rules::session_opened)
         .command(guests::insert)
         .command(guests::admit)
         .command(guests::upgrade)
         .command(guests::expire)
         .command(accounts::delete_self)
-        .command(options::user_deleted)
+        .command(announcements::user_deleted)
         .command(links::issue)
         .command(links::check)
         .command(links::spend)
@@ -200,6 +214,13 @@ fn internal(service: Service) -> Service {
         .query(oidc::apple::callback)
         .command(import::derive_ids)
         .command(import::insert)
+        .command(waits::count)
+        .query(second_factor::read_factors)
+        .command(second_factor::restrict)
+        .command(second_factor::confirm)
+        .query(sessions::is_current_id)
+        .command(sessions::adopt_id)
+        .command(announcements::user_created)
         .route(&oidc::apple::CALLBACK, oidc::apple::callback_request)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
 }
@@ -214,11 +235,14 @@ fn refusals(service: Service) -> Service {
             BAD_USERNAME,
             BAD_EMAIL,
             SHORT_PASSWORD,
+            WEAK_PASSWORD,
             BAD_HASH,
             ID_TAKEN,
             IN_FLIGHT,
             EMAIL_TAKEN,
             USERNAME_TAKEN,
+            SIGN_UP_REFUSED,
+            SIGN_UP_CHECK_FAILED,
         ])
         .refuses::<ReadRequest>(NO_USER)
         .refuses::<UpdateRequest>(&[
@@ -237,13 +261,21 @@ fn refusals(service: Service) -> Service {
             MISSING_FIELD,
             PASSWORDS_DIFFER,
             SHORT_PASSWORD,
+            WEAK_PASSWORD,
             TOO_MANY_LOGINS,
             WRONG_CREDENTIALS,
         ])
-        .refuses::<LoginRequest>(&[MISSING_FIELD, TOO_MANY_LOGINS, WRONG_CREDENTIALS, SUSPENDED, SECOND_FACTOR])
+        .refuses::<LoginRequest>(&[
+            MISSING_FIELD,
+            TOO_MANY_LOGINS,
+            WRONG_CREDENTIALS,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SECOND_FACTOR_REQUIRED,
+        ])
         .refuses::<LogoutRequest>(&[MISSING_FIELD])
         .refuses::<LogoutAllRequest>(&[MISSING_FIELD])
-        .refuses::<ReadSessionRequest>(NO_USER)
+        .refuses::<ReadSessionRequest>(&[MISSING_FIELD, NOT_FOUND, SECOND_FACTOR_REQUIRED])
         .refuses::<ListSessionsRequest>(NO_USER)
         .refuses::<RevokeSessionRequest>(&[MISSING_FIELD])
         .refuses::<EnrollTotpRequest>(&[MISSING_FIELD, NOT_FOUND, EMAIL_NOT_VERIFIED])
@@ -252,8 +284,17 @@ fn refusals(service: Service) -> Service {
         .refuses::<SendVerificationEmailRequest>(NO_MAIL)
         .refuses::<VerifyEmailRequest>(&[MISSING_FIELD, BAD_TOKEN])
         .refuses::<SendPasswordResetEmailRequest>(NO_MAIL)
-        .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, BAD_TOKEN])
-        .refuses::<SendMagicLinkRequest>(NO_MAIL)
+        .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, WEAK_PASSWORD, BAD_TOKEN])
+        .refuses::<SendMagicLinkRequest>(&[
+            MISSING_FIELD,
+            BAD_EMAIL,
+            BAD_MAIL,
+            MAIL_NOT_CONFIGURED,
+            UNKNOWN_EMAIL,
+            TOO_MANY_MAILS,
+            MAIL_NOT_SENT,
+            SECOND_FACTOR_REQUIRED,
+        ])
         .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
         .refuses::<SendVerificationEmailV2Request>(NO_MAIL)
         .refuses::<SendPasswordResetEmailV2Request>(NO_MAIL)
@@ -268,11 +309,14 @@ fn sign_in_refusals(service: Service) -> Service {
             BAD_USERNAME,
             BAD_EMAIL,
             SHORT_PASSWORD,
+            WEAK_PASSWORD,
             PROFILE_TOO_LARGE,
             IN_FLIGHT,
             EMAIL_TAKEN,
             USERNAME_TAKEN,
             SESSION_ENDED,
+            SIGN_UP_REFUSED,
+            SIGN_UP_CHECK_FAILED,
         ])
         .refuses::<SignInRequest>(&[
             MISSING_FIELD,
@@ -299,14 +343,16 @@ fn sign_in_refusals(service: Service) -> Service {
             SUSPENDED,
             SECOND_FACTOR,
             SESSION_ENDED,
+            SIGN_UP_REFUSED,
+            SIGN_UP_CHECK_FAILED,
         ])
 }
 
 fn optional_refusals(service: Service) -> Service {
     service
-        .refuses::<SetSignInOptionsRequest>(&[BAD_OPTION])
+        .refuses::<SetSignInOptionsRequest>(&[BAD_OPTION, BAD_EDITION])
         .refuses::<GetSignInOptionsRequest>(&[])
-        .refuses::<SignInAsGuestRequest>(&[NOT_ENABLED, SESSION_ENDED])
+        .refuses::<SignInAsGuestRequest>(&[NOT_ENABLED, SESSION_ENDED, SIGN_UP_REFUSED, SIGN_UP_CHECK_FAILED])
         .refuses::<SendSignInLinkRequest>(&[
             MISSING_FIELD,
             NOT_ENABLED,
@@ -327,6 +373,8 @@ fn optional_refusals(service: Service) -> Service {
             SUSPENDED,
             SECOND_FACTOR,
             SESSION_ENDED,
+            SIGN_UP_REFUSED,
+            SIGN_UP_CHECK_FAILED,
         ])
         .refuses::<LinkProviderRequest>(&[
             MISSING_FIELD,
@@ -346,5 +394,5 @@ fn optional_refusals(service: Service) -> Service {
         .refuses::<UnlinkProviderRequest>(&[MISSING_FIELD])
         .refuses::<ImportRequest>(&[IN_FLIGHT])
         .refuses::<ExportPasswordsRequest>(&[])
-        .refuses::<SetPasswordRequest>(&[MISSING_FIELD, SHORT_PASSWORD, NOT_FOUND, IS_GUEST])
+        .refuses::<SetPasswordRequest>(&[MISSING_FIELD, SHORT_PASSWORD, WEAK_PASSWORD, NOT_FOUND, IS_GUEST])
 }

@@ -8,7 +8,7 @@ use super::credentials::{FAILURES, PASSWORD, Password, replace};
 use super::policy::PASSWORD_CHARS_MIN;
 use super::session_rules::{self, Opened};
 use super::waits::{self, wrong_credentials};
-use super::{strength, email, hashes, keys, options, proof, second_factor, sessions, tokens, unlinking, users};
+use super::{email, hashes, keys, options, proof, second_factor, sessions, strength, tokens, unlinking, users};
 use crate::api::{internal::*, internal_sign_in::StorePasswordRequest, *};
 use sdk::prelude::*;
 use service_otp::draw;

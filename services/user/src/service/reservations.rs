@@ -111,7 +111,9 @@ fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
     }
     tx.delete(&PENDING)?;
     match pending {
-        Pending::SignUp { account, hash } => created(tx, &account, hash).and_then(|()| announcements::signed_up(tx, &account)),
+        Pending::SignUp { account, hash } => {
+            created(tx, &account, hash).and_then(|()| announcements::signed_up(tx, &account))
+        }
         Pending::Change(change) => apply(tx, change),
         Pending::Upgrade { change, hash } => upgraded(tx, change, hash),
         Pending::Import { account, hash } => imported::mark(tx, &account).and_then(|()| created(tx, &account, hash)),

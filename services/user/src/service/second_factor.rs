@@ -5,13 +5,13 @@
 //! With the option `require_second_factor`, a user without an app gets a restricted session. Only the session in which
 //! the first code is entered becomes a full one. The others end, because they could otherwise replace the app.
 
-use super::{keys, proof_state, users};
 use super::sessions::{self, RESTRICTED, SESSIONS, SESSIONS_MAX};
+use super::{keys, proof_state, users};
 use crate::api::{internal_policy::*, *};
 use sdk::end_user::SECOND_FACTOR_REQUIRED;
-use service_support_common::inner;
 use sdk::prelude::*;
 use service_otp::{self as otp, apps};
+use service_support_common::inner;
 
 pub const NEEDED: &str = "code: must be the current code of the user's authenticator app, or a recovery code";
 

@@ -10,7 +10,8 @@ use sdk::Result;
 use std::sync::LazyLock;
 
 /// Common passwords, names and words of at least 8 characters, in lower case and sorted.
-static COMMON: LazyLock<Vec<&str>> = LazyLock::new(|| include_str!("../../data/common_passwords.txt").lines().collect());
+static COMMON: LazyLock<Vec<&str>> =
+    LazyLock::new(|| include_str!("../../data/common_passwords.txt").lines().collect());
 
 const SEQUENCES: [&str; 3] = ["abcdefghijklmnopqrstuvwxyz", "012345678901234567890", "qwertyuiopasdfghjklzxcvbnm"];
 /// A guessable password stays so with this many digits and symbols around it, such as a year and an exclamation mark.

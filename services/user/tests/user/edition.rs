@@ -138,7 +138,9 @@ fn no_way_of_signing_in_avoids_a_required_second_factor() {
         on.call(oidc::visit(&on, &provider, serde_json::json!({}))),
     ] {
         let signed_in = signed_in.unwrap();
-        assert!(signed_in.needs_second_factor && authenticate(&on, &signed_in.access_token).unwrap().needs_second_factor);
+        assert!(
+            signed_in.needs_second_factor && authenticate(&on, &signed_in.access_token).unwrap().needs_second_factor
+        );
         refused(read_session(&on, &signed_in.session_id), SECOND_FACTOR_REQUIRED);
     }
     refused(login(&on, &older.user.username, STRONG), SECOND_FACTOR_REQUIRED);

@@ -17,7 +17,8 @@ fn with_imported_joe() -> Sandbox {
 #[test]
 fn guessable_passwords_are_refused_and_any_other_characters_are_accepted() {
     let on = with_imported_joe();
-    let common = ["password", "PASSWORD", "12345678", "iloveyou", "ｐａｓｓｗｏｒｄ", "P@ssw0rd2027!", "passwordpassword"];
+    let common =
+        ["password", "PASSWORD", "12345678", "iloveyou", "ｐａｓｓｗｏｒｄ", "P@ssw0rd2027!", "passwordpassword"];
     let patterns = ["        ", "ééééééééé", "xyzxyzxyz", "mnopqrstuv", "9876543210"];
     for password in [&common[..], &patterns, &[JOE, "Joe@Example.com1", "joe2027!"]].concat() {
         assert!(set_password(&on, password).is_err_and(|error| error.is(&WEAK_PASSWORD)), "{password:?}");
@@ -34,7 +35,9 @@ fn every_way_to_set_a_password_applies_the_options_and_the_old_password_keeps_wo
     let on = with_joe(service());
     enable(&on, edition_2027().min_password_length(10).forbidden_password_words(vec!["Photos".into()]));
     let code = reset_code(&on);
-    for (password, reason) in [("xk3vq9zt2", SHORT_PASSWORD), ("basketball", WEAK_PASSWORD), ("my PHOTOS key", WEAK_PASSWORD)] {
+    for (password, reason) in
+        [("xk3vq9zt2", SHORT_PASSWORD), ("basketball", WEAK_PASSWORD), ("my PHOTOS key", WEAK_PASSWORD)]
+    {
         let ada = imported("2", "ada", "ada@example.com");
         refused(on.call(SignUpRequest::default().email(ada.email.clone()).password(password.into())), reason);
         refused(on.call(CreateRequest { password: password.into(), password_hash: String::new(), ..ada }), reason);

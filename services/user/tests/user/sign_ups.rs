@@ -55,11 +55,14 @@ fn every_way_of_signing_up_asks_the_hook_and_is_announced_only_if_it_is_allowed(
                     on.call(request.session_id(session.clone()).proof(proof)).unwrap();
                     follow_link(&on, last_mail(&on).split(['=', '\n']).nth(3).unwrap(), &session).map(drop)
                 }
-                "provider" => on.call(oidc::visit(&on, &provider, json!({})).session_id(session).proof(proof)).map(drop),
+                "provider" => {
+                    on.call(oidc::visit(&on, &provider, json!({})).session_id(session).proof(proof)).map(drop)
+                }
                 "guest" => on.call(SignInAsGuestRequest::default().proof(proof)).map(drop),
                 _ => on.call(imported("1", "joe", JOE)).map(drop),
             };
-            let asked = Vec::from_iter(code.requests.lock().unwrap().iter().map(|it| json!([it["method"], it["proof"]])));
+            let asked =
+                Vec::from_iter(code.requests.lock().unwrap().iter().map(|it| json!([it["method"], it["proof"]])));
             assert_eq!(asked, [json!([method, if method == "server" { "" } else { "invited" }])]);
             if allow {
                 result.unwrap();

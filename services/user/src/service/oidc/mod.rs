@@ -17,7 +17,7 @@ pub mod providers;
 pub mod state;
 
 use super::sign_up_hook::{self, Applicant};
-use super::{options, session_rules, access, email, identity_rows, keys, second_factor};
+use super::{access, email, identity_rows, keys, options, second_factor, session_rules};
 use crate::api::{internal::*, internal_oidc::*, internal_sign_in::UpgradeGuestRequest, *};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::EndUser;
@@ -67,7 +67,14 @@ async fn user_of(cx: &Cx, mut identity: Identity, new_id: String, session_id: &s
     let Found { mut key } = inner::call(cx, ResolveRequest { name: email::key(&identity.email) }).await?;
     if key.is_empty() {
         let Identity { email, profile, provider, .. } = identity.clone();
-        let applicant = Applicant { method: "provider", email: &email, username: "", profile: profile.clone(), provider: &provider, proof };
+        let applicant = Applicant {
+            method: "provider",
+            email: &email,
+            username: "",
+            profile: profile.clone(),
+            provider: &provider,
+            proof,
+        };
         sign_up_hook::check(cx, &options::load_unnumbered(cx).await?, &new_id, applicant).await?;
         let upgrade = UpgradeGuestRequest::default().email(email.clone()).profile(profile.clone());
         if let Some(guest) = access::try_upgrade(cx, session_id, &new_id, upgrade).await? {

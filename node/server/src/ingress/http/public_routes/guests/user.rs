@@ -11,7 +11,7 @@ use wire::Error;
 use wire::rpc::RequestId;
 
 /// Returns `None` unless the token is valid and belongs to a user of `account`. It fails if the token cannot be checked,
-/// so that an outage does not make a user look signed out.
+/// so that an outage does not make a user look signed out. A user who lacks a required second factor is not signed in.
 pub async fn signed_in(ingress: &IngressState, account: &str, sent: &HeaderMap) -> Result<Option<Arc<EndUser>>, Error> {
     let is_of_account = |token: &str| parse_access_token(token).is_some_and(|(owner, _)| owner == account);
     let Some(token) = headers::key(sent).filter(|token| is_of_account(token)) else { return Ok(None) };
@@ -25,6 +25,7 @@ pub async fn signed_in(ingress: &IngressState, account: &str, sent: &HeaderMap) 
             RequestId::Caller(key) if !is_unguessable(&key) => Err(error),
             _ => Ok(None),
         },
+        Ok(user) if user.needs_second_factor => Ok(None),
         verified => verified.map(Some).map_err(redact_for_visitors),
     }
 }
