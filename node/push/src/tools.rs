@@ -60,7 +60,8 @@ impl Tools {
                 own.chain(more.iter().copied()).collect()
             }
             Keys::InsideRequest => {
-                self.request_fields(kind).iter().flat_map(|all| &all.fields).map(|field| field.name.as_str()).collect()
+                let fields = self.request_fields(kind).iter().flat_map(|all| &all.fields);
+                fields.map(|field| field.name.as_str()).filter(|name| !edition::KEYS.contains(name)).collect()
             }
         };
         names.into_iter().map(String::from).collect()

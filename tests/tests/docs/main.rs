@@ -5,6 +5,7 @@
 //!
 //! Set `DOCS_PAGE` to a part of a file name to run only that page.
 
+mod asvs;
 mod diff;
 mod markdown;
 mod mechanism;

@@ -9,6 +9,7 @@ use crate::api::{code, package};
 use crate::document::to_json;
 use crate::error::{Result, invalid};
 use crate::fetch;
+use crate::model::edition;
 use crate::model::kind::Kind;
 use crate::model::notes::Stored;
 use crate::model::spec::SearchIndex;
@@ -53,7 +54,9 @@ pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::Group => group(api, entry),
         Kind::Mail => api.write(settings::SET_MAIL, Both(entry.id(), entry.spec.clone())).map(drop),
         Kind::SignIn => {
-            api.write(settings::SET_SIGN_IN, SignInOptions { options: entry.spec.sign_in().clone() }).map(drop)
+            let mut options = entry.spec.sign_in().clone();
+            edition::replace(&mut options.edition, &entry.old().sign_in().edition);
+            api.write(settings::SET_SIGN_IN, SignInOptions { options }).map(drop)
         }
         Kind::Provider => api.write(settings::SET_PROVIDER, Both(entry.id(), entry.spec.provider().clone())).map(drop),
         Kind::Spam => api.write(settings::SET_SPAM, entry.spec.to_object()).map(drop),

@@ -16,7 +16,7 @@ use crate::model::kind::Kind;
 use crate::model::live::WORKER;
 use crate::model::notes::Note;
 use crate::model::package::PACKAGE_KEYS;
-use crate::model::spec::{Code, Spec};
+use crate::model::spec::{Code, SignIn, Spec};
 use crate::model::step::Entry;
 use crate::model::{diff, render, secrets, variables};
 use serde_json::Value;
@@ -127,6 +127,12 @@ fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &
                 .filter(|value| !value.is_empty());
             let is_built_in = built_in.is_some() || kind.is_file_rules();
             let mut value = diff::without_defaults(live.spec.to_object(), &built_in.unwrap_or_else(|| defaults(kind)));
+            if kind == Kind::SignIn {
+                // These have no default but that of the edition, so `false` must stay.
+                value.extend(
+                    live.spec.to_object().into_iter().filter(|(key, _)| SignIn::OVERRIDES.contains(&key.as_str())),
+                );
+            }
             let hidden = secrets::hide(kind, &path, &mut value, &live, note);
             // Skip an entry without settings, such as a table or a consumer group that a program created and nobody
             // configured.

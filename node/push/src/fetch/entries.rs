@@ -12,7 +12,8 @@ use crate::error::Result;
 use crate::model::kind::{Kind, Name};
 use crate::model::live::{Live, Version};
 use crate::model::notes::Note;
-use crate::model::spec::{FileRules, Installation, SearchIndex, as_number, as_set};
+use crate::model::spec::{FileRules, Installation, SearchIndex, SignIn, as_number, as_set};
+use crate::model::{diff, edition};
 use std::collections::BTreeMap;
 
 /// The entries of one kind that the account has.
@@ -117,7 +118,18 @@ fn mails(api: &Reader) -> Result<Lives> {
 fn sign_in(api: &Reader) -> Result<Option<Live>> {
     let Some(SignInOptions { mut options }) = api.find(settings::GET_SIGN_IN, Nothing {})? else { return Ok(None) };
     options.session_seconds = as_number(&options.session_seconds);
-    Ok(Some(live(api, Kind::SignIn, options.to_object())))
+    options.max_session_seconds = as_number(&options.max_session_seconds);
+    edition::normalise(&mut options.edition);
+    // Options that release 0.1.3 lacks are left out unless they are set, as they are in its replies and saved releases.
+    let set = diff::without_zeros(&options);
+    let mut keys = options.to_object();
+    keys.retain(|key, value| match key.as_str() {
+        "guests" | "magic_link_urls" | "linking" | "self_deletion" | "deletion_topic" | "session_seconds"
+        | "sliding_sessions" => true,
+        key if SignIn::OVERRIDES.contains(&key) => !value.is_null(),
+        _ => set.contains_key(key),
+    });
+    Ok(Some(live(api, Kind::SignIn, keys)))
 }
 
 fn providers(api: &Reader) -> Result<Lives> {

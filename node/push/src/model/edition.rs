@@ -3,7 +3,7 @@
 use super::database::Database;
 use super::file::File;
 use super::spec::{Code, Spec};
-use crate::document::Field;
+use crate::document::{Document, Field};
 use wire::Edition;
 
 /// The keys that a push adds to databases and code. They are absent under edition 2026, and no entry of a file has them.
@@ -42,6 +42,8 @@ pub struct Policy {
     pub trusts_recorded_migrations: bool,
     /// The upgrade of a package needs `--force` if its new code may not find a field that records hold.
     pub guards_fields_of_packages: bool,
+    /// A project with users gives its edition to the sign-in options even without a `[sign_in]`.
+    pub implies_sign_in: bool,
 }
 
 impl Policy {
@@ -64,6 +66,7 @@ impl Policy {
             refuses_cancelled_conversions: since_2027,
             trusts_recorded_migrations: since_2027,
             guards_fields_of_packages: since_2027,
+            implies_sign_in: since_2027,
         }
     }
 }
@@ -91,15 +94,19 @@ pub fn replace(sent: &mut Field<Edition>, stored: &Field<Edition>) {
 }
 
 impl Spec {
-    /// Returns the edition of a database or of code.
+    /// Returns the edition of a database, of code or of the sign-in options.
     pub(crate) fn edition(&self) -> Edition {
-        (*self.database().edition).max(*self.code().edition)
+        (*self.database().edition).max(*self.code().edition).max(*self.sign_in().edition)
     }
 }
 
 impl File {
     pub fn policy(&self) -> Policy {
         Policy::of(*self.root.edition)
+    }
+
+    pub(crate) fn lists_sign_in(&self) -> bool {
+        self.root.to_object().contains_key("sign_in")
     }
 }
 

@@ -221,7 +221,7 @@ impl Kind {
 
     /// Returns whether the service stores an edition with an entry.
     pub(crate) fn has_edition(self) -> bool {
-        self.has_code() || self == Kind::Database
+        self.has_code() || matches!(self, Kind::Database | Kind::SignIn)
     }
 
     pub(crate) fn is_file_rules(self) -> bool {

@@ -82,6 +82,8 @@ documents! {
         prefixes: Vec<String>,
         /// This is set while a paused job is being replaced, so that the next push pauses it if this one fails.
         paused: bool,
+        /// Whether the project only gives its edition to the sign-in options, and has no `[sign_in]`.
+        is_implied: bool,
     }
 
     /// The copy of an app's archive that a push keeps for a pull, because `app` cannot return an app's files.

@@ -71,6 +71,10 @@ documents! {
 
     pub struct SignIn {
         session_seconds: i64,
+        max_session_seconds: i64,
+        before_sign_up: String,
+        /// A plan adds this.
+        edition: Edition,
     }
 
     pub struct Provider {
@@ -209,6 +213,11 @@ impl Code {
     pub(crate) fn has_trigger(&self) -> bool {
         !self.topic.is_empty() || !self.schedule.is_empty()
     }
+}
+
+impl SignIn {
+    /// The options for which `false` overrides the edition's default.
+    pub(crate) const OVERRIDES: [&str; 2] = ["refuse_common_passwords", "growing_waits"];
 }
 
 impl FileRule {

@@ -59,7 +59,7 @@ pub struct Step {
     pub details: Vec<String>,
     /// Whether the entry needs the address of an app that does not exist yet.
     pub is_provisional: bool,
-    /// Whether unchanged code is deployed again, only to give it another edition or release.
+    /// Whether unchanged code or sign-in options are applied again, only to give them another edition or release.
     pub is_renewal: bool,
     /// The entry's note, as it is currently stored in the account.
     pub stored: Option<Note>,

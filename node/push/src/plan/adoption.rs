@@ -13,6 +13,11 @@ const DATABASE: [&str; 3] = [
     "a query beside an id applies, and only imports supply stamped times",
     "records without a value sort last, and the minimum, maximum and average of nothing are null",
 ];
+const SIGN_IN: [&str; 3] = [
+    "by default, common new passwords are refused, waits grow after wrong ones, and sessions end within 30 days",
+    "a magic link lasts 10 minutes and asks before it removes a password",
+    "a second factor needs a proved address, and Refresh replaces the id of a sliding session",
+];
 const CODE: &str = "its calls are refused for an unknown field, or for a table outside a database";
 
 /// Refuses to lower the edition of a database whose tables could then no longer be written.
@@ -39,9 +44,10 @@ pub fn describe(Step { action, entry, details, .. }: &mut Step) {
              `edition = {old}` at the top of commons.toml"
         )),
         Ordering::Greater if *action == Action::Update => {
-            let effects = match entry.kind.has_code() {
-                true => effects_on_code(entry.kind),
-                false => effects(entry.old().database(), entry.canonical.database()),
+            let effects = match entry.kind {
+                EntryKind::SignIn => SIGN_IN.map(String::from).into(),
+                kind if kind.has_code() => effects_on_code(kind),
+                _ => effects(entry.old().database(), entry.canonical.database()),
             };
             details.extend(effects.iter().map(|effect| format!("edition {new}: {effect}")));
         }

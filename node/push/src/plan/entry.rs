@@ -25,6 +25,9 @@ pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {
     if let Spec::Database(database) = &mut step.entry.spec {
         database.edition = live.spec.database().edition.clone();
     }
+    if let Spec::SignIn(options) = &mut step.entry.spec {
+        options.edition = edition::key(planner.plan.edition.min(live.spec.edition()));
+    }
     let closes = planner.policy().closes_unlisted;
     let may_remove = planner.options.prune || (closes && step.entry.kind.is_file_rules());
     if let Some(why) = live.in_use.clone().or((!may_remove).then(|| "only --prune removes it".into())) {

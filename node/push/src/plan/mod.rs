@@ -18,6 +18,7 @@ mod recorded;
 pub mod relax;
 pub mod restore;
 mod restored;
+mod sign_in;
 #[cfg(test)]
 mod tests;
 pub mod triggers;

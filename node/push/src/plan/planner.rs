@@ -87,8 +87,11 @@ impl<'a> Planner<'a> {
     /// Returns another project that has pushed an entry. Projects share the rules for files without a conflict, because
     /// each owns different prefixes.
     pub fn other_owner(&self, entry: &Entry) -> Option<&'a str> {
-        let mut others =
-            self.account.notes.iter().filter(|note| note.project != self.plan.project && !note.is_only_found);
+        let mut others = self
+            .account
+            .notes
+            .iter()
+            .filter(|note| note.project != self.plan.project && !note.is_only_found && !*note.memo.is_implied);
         let found = others.find(|note| note.is_about(entry.kind, &entry.name) && !entry.kind.is_file_rules());
         found.map(|note| note.project.as_str())
     }

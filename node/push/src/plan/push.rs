@@ -1,7 +1,7 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{adoption, api, entry, installation, migrations, public_url};
+use super::{adoption, api, entry, installation, migrations, public_url, sign_in};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
@@ -84,15 +84,33 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
     if let Spec::Database(database) = &mut step.entry.spec {
         database.edition = edition::key(project.edition());
     }
+    sign_in::decide(planner, &mut step, &project.file);
     public_url::decide(&mut step.entry, project.edition())?;
     entry::compare(planner, &mut step, &definition.content)?;
     adoption::check(&step)?;
-    adoption::describe(&mut step);
+    sign_in::mark_renewal(&mut step);
+    // Every account has sign-in options, but its first push has no earlier behaviour to compare with.
+    if definition.kind != Kind::SignIn
+        || !planner.account.notes.is_empty()
+        || step.entry.old().sign_in().edition.is_given()
+    {
+        adoption::describe(&mut step);
+    }
     Ok(step)
 }
 
 fn removed(planner: &mut Planner, kind: Kind, name: &Name) -> Result<Step> {
     let mut step = planner.step(kind, name)?;
+    if *step.entry.note.memo.is_implied {
+        step.action = Action::Forget;
+        if let Some(spec) = sign_in::withdrawn(planner, &step) {
+            step.entry.spec = spec;
+            entry::compare(planner, &mut step, &Ok(Content::None))?;
+            sign_in::mark_renewal(&mut step);
+            adoption::describe(&mut step);
+        }
+        return Ok(step);
+    }
     entry::remove(planner, &mut step)?;
     // The rollback of a removal must find the installation as it was.
     if kind == Kind::Installation && step.action == Action::Remove {

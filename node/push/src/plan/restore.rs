@@ -103,6 +103,7 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
             declared::revert(database, entry.old().database())?;
             entry.warnings.extend(unlisted::keep_referring_tables(database, entry.live.as_ref()));
         }
+        Spec::SignIn(_) => entry.note.memo.clone_from(&note.memo),
         Spec::FileRules(rules) => {
             let own = [&note.memo.prefixes[..], &entry.note.memo.prefixes[..], &saved.prefixes[..]].concat();
             rules.retain(|prefix, _| own.contains(prefix));

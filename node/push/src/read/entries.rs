@@ -49,6 +49,7 @@ impl Project {
         root.endpoints.unset();
         project.walk(tools, &[], &root.to_object(), &Kind::ALL);
         project.add_api(tools);
+        super::sign_in::complete(&mut project);
         project.entries.sort_by_key(|entry| entry.kind);
         project
     }

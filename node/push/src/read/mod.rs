@@ -11,5 +11,6 @@ pub(crate) mod migrations;
 mod package;
 mod project_file;
 mod schemas;
+mod sign_in;
 pub mod tree;
 mod triggers;

@@ -12,6 +12,7 @@ mod releases;
 mod rollbacks;
 mod round_trip;
 mod safety;
+mod sign_in;
 mod trigger_loops;
 mod triggers;
 mod workflows;
