@@ -125,6 +125,13 @@ pub const CASES: &[Case] = &[
     case("workers4", "CPU-bound actors, 4 workers", CappedWorkers(4), CappedWorkers(1), Work::Compute)
         .by(&[32])
         .aim(3.0, 3.8),
+    Case {
+        ours: (Served, Work::CallPackage),
+        ..case("serve", "a trivial endpoint on a Rust worker", Served, Http, GET)
+    },
+    case("serve4", "a CPU-bound endpoint, 4 workers", CappedServed(4), CappedServed(1), Work::Compute)
+        .by(&[20])
+        .aim(3.5, 3.8),
     case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay),
     case("e1n", "publish, consume, ack", Rpc(1), JetStream, Work::Relay),
     Case { ours: (Rpc(1), Work::Hot), ..case("hot", "writes to one key", Rpc(1), Rpc(1), SET).aim(0.35, 0.5) },

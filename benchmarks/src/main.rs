@@ -67,9 +67,9 @@ struct Bench {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     if let [_, flag, node, concurrency] = &std::env::args().collect::<Vec<_>>()[..]
-        && flag == worker::FLAG
+        && [worker::FLAG, worker::ENDPOINTS_FLAG].contains(&flag.as_str())
     {
-        return worker::serve(node, concurrency.parse()?).await;
+        return worker::serve(flag, node, concurrency.parse()?).await;
     }
     let args = args::Args::parse();
     let scratch = processes::ScratchDir::new(&args.data)?;

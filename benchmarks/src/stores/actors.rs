@@ -16,9 +16,11 @@ const FUNCTION: &str = "export default () => ({ done: true })";
 /// The share of a core that a capped worker gets.
 const CORES: f64 = 0.25;
 
+pub type Workers = Vec<(Process, Option<Cap>)>;
+
 pub struct Actors {
     pub commons: Commons,
-    workers: Vec<(Process, Option<Cap>)>,
+    workers: Workers,
 }
 
 pub struct Caller(Http);
@@ -57,17 +59,9 @@ impl Actors {
     }
 
     pub async fn on_workers(bench: &Bench, binary: &Path, count: usize, is_capped: bool) -> Result<Actors> {
-        let mut actors = Actors { commons: Commons::start(bench, binary, 1).await?, workers: Vec::new() };
-        // A capped worker computes on one thread, so it takes only enough work at once to keep that thread busy.
-        let (node, concurrency) = (actors.commons.nodes[0].listen.to_string(), if is_capped { "4" } else { "64" });
-        for _ in 0..count {
-            let folder = bench.scratch.folder("worker")?;
-            std::fs::write(folder.join(worker::TOKEN_FILE), &actors.commons.account_token)?;
-            let process = Process::start(&folder, std::env::current_exe()?, [worker::FLAG, &node, concurrency])?;
-            let cap = (is_capped && bench.args.caps).then(|| Cap::new(&process, CORES));
-            let cap = cap.and_then(|cap| cap.inspect_err(|error| eprintln!("measuring without caps: {error:#}")).ok());
-            actors.workers.push((process, cap));
-        }
+        let commons = Commons::start(bench, binary, 1).await?;
+        let workers = start_workers(bench, &commons, worker::FLAG, &commons.account_token, count, is_capped)?;
+        let actors = Actors { commons, workers };
         let answered = until(async || actors.caller().await?.count("first", 0).await).await;
         answered.with_context(|| format!("the worker's output was:\n{}", actors.workers[0].0.output()))?;
         Ok(actors)
@@ -82,6 +76,29 @@ impl Actors {
     pub async fn caller(&self) -> Result<Caller> {
         self.commons.http().await.map(Caller)
     }
+}
+
+/// Starts copies of this program as workers. `flag` says what they serve.
+pub fn start_workers(
+    bench: &Bench,
+    commons: &Commons,
+    flag: &str,
+    token: &str,
+    count: usize,
+    is_capped: bool,
+) -> Result<Workers> {
+    let mut workers = Vec::new();
+    // A capped worker computes on one thread, so it takes only enough work at once to keep that thread busy.
+    let (node, concurrency) = (commons.nodes[0].listen.to_string(), if is_capped { "4" } else { "64" });
+    for _ in 0..count {
+        let folder = bench.scratch.folder("worker")?;
+        std::fs::write(folder.join(worker::TOKEN_FILE), token)?;
+        let process = Process::start(&folder, std::env::current_exe()?, [flag, &node, concurrency])?;
+        let cap = (is_capped && bench.args.caps).then(|| Cap::new(&process, CORES));
+        let cap = cap.and_then(|cap| cap.inspect_err(|error| eprintln!("measuring without caps: {error:#}")).ok());
+        workers.push((process, cap));
+    }
+    Ok(workers)
 }
 
 impl Caller {

@@ -16,6 +16,7 @@ pub mod records;
 mod redis;
 mod restate;
 mod rpc;
+mod served;
 pub mod watchers;
 mod workerd;
 
@@ -58,6 +59,10 @@ pub enum Kind {
     Worker,
     /// Actors on this many Rust workers, each capped to a share of a core.
     CappedWorkers(usize),
+    /// A package's endpoints on one Rust worker, over HTTP. Only the node's CPU time is counted.
+    Served,
+    /// The same on this many workers, each capped to a share of a core.
+    CappedServed(usize),
     Restate,
     Workerd,
     /// Redis with a connection for each worker.
@@ -83,8 +88,8 @@ impl fmt::Display for Kind {
             Kind::Scripts | Kind::Functions => "our function",
             Kind::Package => "our package",
             Kind::Workerd => "workerd",
-            Kind::Worker | Kind::CappedWorkers(1) => "one worker",
-            Kind::CappedWorkers(_) => "workers",
+            Kind::Worker | Kind::CappedWorkers(1) | Kind::Served | Kind::CappedServed(1) => "one worker",
+            Kind::CappedWorkers(_) | Kind::CappedServed(_) => "workers",
             Kind::Restate => "restate",
             Kind::Redis => "redis",
             Kind::RedisPipelined => "redis, pipelined",
@@ -104,6 +109,7 @@ pub enum Store {
     Watchers(watchers::Watchers),
     Functions(Commons),
     Actors(actors::Actors),
+    Served(served::Served),
     Workerd(workerd::Workerd),
     Restate(restate::Restate),
     Redis(redis::Redis),
@@ -133,6 +139,8 @@ impl Store {
             Kind::Package => Store::Actors(actors::Actors::with_package(bench, binary).await?),
             Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),
             Kind::CappedWorkers(count) => Store::Actors(actors::Actors::on_workers(bench, binary, count, true).await?),
+            Kind::Served => Store::Served(served::Served::start(bench, binary, 1, false).await?),
+            Kind::CappedServed(count) => Store::Served(served::Served::start(bench, binary, count, true).await?),
             Kind::Restate => Store::Restate(restate::Restate::start(&bench.scratch).await?),
             Kind::Redis => Store::Redis(redis::Redis::start(&bench.scratch).await?),
             Kind::RedisPipelined => Store::RedisPipelined(redis::Redis::start(&bench.scratch).await?),
@@ -188,6 +196,9 @@ impl Store {
             }
             Store::Actors(ours) => {
                 load::round(try_join_all(each.map(|_| ours.caller())).await?, load, &ours.pids(), device).await
+            }
+            Store::Served(ours) => {
+                load::round(try_join_all(each.map(|_| ours.caller())).await?, load, &ours.commons.pids(), device).await
             }
             Store::Restate(peer) => {
                 load::round(try_join_all(each.map(|_| peer.caller())).await?, load, &peer.pids(), device).await
