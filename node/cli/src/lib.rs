@@ -105,6 +105,9 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Services => on_runtime(describe::services(&target, format)),
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
+        Command::Project(project::Verb::Types(asked)) if asked.installation.is_some() => {
+            on_runtime(describe::json_schema(&target, &asked.installation.unwrap_or_default()))
+        }
         Command::Project(verb) => project::run(&target, verb, format),
         Command::Test(asked) => fault_test::run(&asked, format),
         Command::Client(asked) => clients::run(&asked),

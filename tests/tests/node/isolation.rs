@@ -232,6 +232,7 @@ async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
         {
             let (may, may_not) = match endpoint.reads {
                 _ if endpoint.name == "ExportPasswords" => (&root, &writer),
+                _ if ["package.serve", "package.reply"].contains(&endpoint.id().as_str()) => (&root, &reader),
                 true => (&reader, &writer),
                 false => (&writer, &reader),
             };

@@ -62,6 +62,7 @@ const SLOW: &[&str] = &[
     "packages::shipped::the_packages_and_their_example_fit_their_generated_types",
     "packages::shipped::the_packages_pass_their_tests",
     "packages::stripe::subscriptions_agrees_with_stripes_library",
+    "packages::workers::rust::ten_thousand_reads_add_no_row",
     "pauses::a_suspension_holds_code_an_export_holds_cron_too_and_everything_continues_afterwards",
     "photos::a_team_keeps_working_and_outsiders_are_denied_while_a_node_is_killed",
     "photos::fifty_users_who_race_for_five_places_get_five_bookings_while_a_node_is_killed",

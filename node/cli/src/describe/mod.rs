@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 mod labels;
 #[cfg(test)]
 mod pasted;
+mod schemas;
 pub mod text;
 mod workers;
 
@@ -49,6 +50,13 @@ pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -
     };
     let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
     output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
+}
+
+/// Prints the requests and replies of an installation as one JSON Schema.
+pub async fn json_schema(target: &ConnectArgs, name: &str) -> Result<(), Failure> {
+    let document = schemas::document(service(&installations(target).await?, name)?);
+    output::line(&wire::exact::print(format!("{document:#}")));
+    Ok(())
 }
 
 /// Describes the service with this name in this binary. If there is none, it describes all services, so that the caller
@@ -115,8 +123,7 @@ pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
 }
 
-/// Finds a service by its name, ignoring case.
-pub fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
+fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
     let name = unqualified(name);
     actors::unbuilt::check(name).map_err(|error| Failure::Run(error.detail))?;
     all.iter().find(|service| service.name.eq_ignore_ascii_case(name)).ok_or_else(|| {

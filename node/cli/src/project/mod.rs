@@ -9,7 +9,6 @@ mod bundles;
 mod endpoint_types;
 mod globals;
 mod init;
-mod installed_types;
 mod pull;
 mod push;
 mod releases;
@@ -53,9 +52,6 @@ pub fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<()> {
         Verb::Releases => releases::list(target, format),
         Verb::Rollback(asked) => releases::roll_back(target, &asked, format),
         Verb::Pull(asked) => pull::run(target, &asked),
-        Verb::Types(asked) => match &asked.installation {
-            Some(name) => crate::on_runtime(installed_types::run(target, name)),
-            None => types::run(&asked),
-        },
+        Verb::Types(asked) => types::run(&asked),
     }
 }

@@ -12,6 +12,7 @@ use super::refusals::unauthorized;
 use super::restores::accounts::ReadSuccessorRequest;
 use super::tenant::{Tenant, Tenants};
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED};
+use super::workers::{WorkerAccess, is_about_workers};
 use super::{ask, scope, secret, storage};
 use crate::log_throttle::LogThrottle;
 use crate::status::Status;
@@ -295,6 +296,11 @@ impl Access {
             return Ok(Some(installed.clone()));
         }
         Ok(self.installations(host).await?.named(name).cloned())
+    }
+
+    /// Returns what admits a call of this endpoint, if it concerns the workers of an installation.
+    pub(crate) fn for_workers(&self, endpoint: &wire::Endpoint) -> Option<WorkerAccess> {
+        is_about_workers(endpoint).then(|| WorkerAccess(self.tenants.clone()))
     }
 
     /// Returns the current installations of an account.

@@ -24,6 +24,7 @@ mod shortcut;
 pub mod simulated;
 #[cfg(test)]
 mod tests;
+mod worker_text;
 
 pub use catalogue::Catalogue;
 use operation::Operation;
@@ -135,6 +136,9 @@ impl Items {
                 Ok(None) => return self.items.recv().await,
                 Err(refused) => return Some(Err(refused)),
             };
+            if let Err(withdrawn) = workers::confirm_grant(&self.caller, &self.resolved.endpoint).await {
+                return Some(Err(withdrawn));
+            }
             if let Some(user) = &mut self.user
                 && let Err(changed) = user.confirm(&self.caller.end_user()).await
             {
@@ -212,13 +216,14 @@ impl IngressState {
         let restore_steps = self.catalogue.restore_steps.clone();
         let shortcut = self.catalogue.shortcut(&endpoint, active);
         let screen = self.catalogue.screen(&endpoint, caller.sender()).map(|it| (it, self.catalogue.recent.clone()));
+        let workers = self.access.for_workers(&endpoint);
         let mut call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
             let at_endpoint = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(at_endpoint)?;
-            if workers::is_about_workers(&call.endpoint) {
-                caller = Box::pin(workers::enter(&*dispatcher, caller, &mut call)).await.map_err(at_endpoint)?;
+            if let Some(workers) = workers {
+                caller = Box::pin(workers.enter(caller, &mut call)).await.map_err(at_endpoint)?;
             }
             let query = shortcut.and_then(|shortcut| {
                 let user = user_entry.as_ref().map(|_| caller.end_user());

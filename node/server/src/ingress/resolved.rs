@@ -24,7 +24,7 @@ impl ResolvedEndpoint {
             request: Coercer::of(&(endpoint.request)()),
             response: Coercer::of(&(endpoint.response)()),
             schema: (endpoint.schema_hash)(),
-            endpoint,
+            endpoint: super::worker_text::with_codec(endpoint),
         }
     }
 

@@ -65,7 +65,7 @@ pub fn service() -> Service {
 fn examples(service: Service) -> Service {
     let (name, id) = (|| "meeting-rooms".to_string(), || "ce67cf652df565e7".to_string());
     let grants = || vec!["fetch:example.com".to_string()];
-    let ticket = || "meeting-rooms.1.0.0".to_string();
+    let ticket = || "meeting-rooms.1.53f955076a9af49b.0".to_string();
     let book = Declaration::default().end_users(true).errors([("taken".into(), 409)].into());
     let interface =
         || Interface::default().summary("Books rooms".into()).endpoints([("Book".into(), book.clone())].into());

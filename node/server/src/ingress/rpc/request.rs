@@ -8,6 +8,7 @@ use crate::ingress::{IngressState, Operation, ResolvedEndpoint, check_request_id
 use crate::request::IngressRequest;
 use std::sync::Arc;
 use wire::Error;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::rpc::{Body, Call, RequestId};
 
@@ -79,9 +80,16 @@ pub fn prepare(
                 reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"),
             ));
         }
-        Body::Json(ref text) => {
+        Body::Json(ref text) => 'json: {
             // As over HTTP, a missing scope is reported before any error in the request's fields.
             ingress.authorize(&caller, &resolved.endpoint)?;
+            // Workers send JSON for every call, because the client has no types of services.
+            if resolved.endpoint.has(Property::ForWorkers)
+                && let Ok(text) = std::str::from_utf8(&text.0)
+                && let Some(direct) = operation().select_text(text, ingress.status.active_format())
+            {
+                break 'json direct;
+            }
             let (mut request, active) = (json::body(&text.0).map_err(at_endpoint)?, ingress.status.active_format());
             let mut operation = operation();
             if resolved.endpoint.extends.is_some() {

@@ -80,5 +80,14 @@ async fn a_workers_token_reaches_nothing_else() -> Result<()> {
         let reply = host.http.call(&format!("/v1/account/{endpoint}"), &json!({"scopes": [scope]})).await?;
         assert_eq!(reply.json()?["reason"], "bad_scope", "{scope}");
     }
+
+    // A stream of the host ends with its grant.
+    let interface = host.call("package.Read", json!({ "name": NAME })).await?["interface"].take();
+    let grant =
+        |grants: Value| host.call("package.Prepare", json!({"name": NAME, "interface": interface, "grants": grants}));
+    grant(json!(["mq:Subscribe"])).await?;
+    let mut messages = serving.follow("/v1/shop-prices.host.mq/Subscribe", &json!({"topic": "t"})).await?;
+    grant(json!([])).await?;
+    assert_eq!(messages.next().await?.context("the stream ended without an error")?["reason"], "not_granted");
     node.check_no_panic()
 }

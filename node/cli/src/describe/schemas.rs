@@ -1,16 +1,13 @@
 //! `commons types --json-schema --installation NAME` describes one installation of a running cluster, for a team that
 //! calls or serves it without the host's checkout.
 
-use super::Result;
-use crate::connect::ConnectArgs;
-use crate::{describe, output};
 use node_server::described::embedded;
-use serde_json::json;
+use sdk::describe::Described;
+use serde_json::{Value, json};
 
-pub async fn run(target: &ConnectArgs, name: &str) -> Result<()> {
-    let all = describe::installations(target).await?;
+pub fn document(service: &Described) -> Value {
     let mut document = json!({ "title": "Endpoints", "type": "object", "properties": {}, "$defs": {} });
-    for endpoint in &describe::service(&all, name)?.endpoints {
+    for endpoint in &service.endpoints {
         for (suffix, schema) in [("Request", &endpoint.request), ("Response", &endpoint.response)] {
             let title = format!("{}{suffix}", endpoint.name);
             let place = format!("#/$defs/{title}");
@@ -20,6 +17,5 @@ pub async fn run(target: &ConnectArgs, name: &str) -> Result<()> {
             document["properties"][&title] = json!({ "$ref": place });
         }
     }
-    output::line(&wire::exact::print(format!("{document:#}")));
-    Ok(())
+    document
 }
