@@ -1,4 +1,4 @@
-// Installs the package in `rooms/`, and uses it through every tool that shows or calls a service.
+// Installs the package in `rooms/`, pushes the project in `desk/`, and uses their endpoints through every tool that shows or calls a service.
 
 const assert = require("node:assert/strict");
 const { execFileSync, spawnSync } = require("node:child_process");
@@ -13,6 +13,7 @@ const app = join(folder, "app");
 const env = { PATH: `${dirname(binary)}:${process.env.PATH}`, HOME: folder, COMMONS_NODE: listen, COMMONS_TOKEN: operator };
 const run = (program, ...args) => execFileSync(program, args, { cwd: app, env, encoding: "utf8" });
 const cli = (...args) => run(binary, ...args);
+const tsc = (...args) => run(process.execPath, require.resolve("typescript/bin/tsc"), "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--module", "nodenext", ...args);
 const call = (...args) => JSON.parse(cli("call", ...args));
 const refusal = (...args) => spawnSync(binary, args, { env, encoding: "utf8" }).stderr;
 const send = (path, token, body) => fetch(address + path, {
@@ -90,7 +91,6 @@ async function agents({ owner, reader }) {
 
 async function typedClients({ owner }) {
   cli("client", "javascript", join(folder, "node_modules/commons-client"));
-  const tsc = (...args) => run(process.execPath, require.resolve("typescript/bin/tsc"), "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--module", "nodenext", ...args);
   writeFileSync(join(folder, "package.json"), '{"type": "module"}');
   for (const project of [app, join(folder, "rooms")]) writeFileSync(join(project, "commons.d.ts"), cli("types", project));
   cpSync(join(__dirname, "installations.mts"), join(app, "caller.mts"));
@@ -144,6 +144,23 @@ async function consolePages(page) {
   assert.deepEqual(JSON.parse(run("python3", "-c", program)), { got });
 }
 
+async function ownEndpoints(page, { owner }) {
+  const desk = join(folder, "desk");
+  cpSync(join(__dirname, "desk"), desk, { recursive: true });
+  writeFileSync(join(desk, "commons.d.ts"), cli("types", desk));
+  tsc("--noEmit", "../desk/api.ts");
+  cli("push", desk);
+  const reply = { text: "Hello Ann" };
+  assert.deepEqual(call("desk-api", "Greet", "--person", "Ann"), reply);
+  assert.ok((await json("/packages.openapi.json", owner)).paths["/v1/desk-api/Greet"]);
+  const params = { name: "desk-api_Greet", arguments: { person: "Ann" } };
+  assert.deepEqual((await json("/mcp", owner, { jsonrpc: "2.0", id: 1, method: "tools/call", params })).result.structuredContent, reply);
+  await page.goto(page.url().replace(/meeting-rooms.*/, "desk-api/Greet"));
+  await page.getByLabel("person").fill("Ann");
+  const [response] = await Promise.all([page.waitForResponse(/v1\/desk-api\/Greet$/), page.getByRole("button", { name: "Send" }).click()]);
+  assert.deepEqual(await response.json(), reply);
+}
+
 withPage(async (page) => {
   mkdirSync(app);
   await send("/v1/account/Create", operator, { account: "acme" });
@@ -160,4 +177,5 @@ withPage(async (page) => {
   cli("push");
   for (const part of [commandLine, documents, agents, typedClients]) await part(tokens);
   await consolePages(page);
+  await ownEndpoints(page, tokens);
 });

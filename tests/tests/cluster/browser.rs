@@ -75,7 +75,7 @@ async fn the_typescript_client_works_in_node_and_chromium() -> Result<()> {
 
 #[tokio::test]
 async fn an_installation_is_shown_and_called_like_any_other_service() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--mcp=meeting-rooms:read,meeting-rooms:Book").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--mcp=meeting-rooms:read,meeting-rooms:Book,desk-api").start().await?;
     drive("installations", &node, &[tests::binary::commons()?.display().to_string(), node.listen().to_string()])
         .await?;
     node.check_no_panic()
