@@ -4,14 +4,14 @@ use crate::api::*;
 use crate::service::keys;
 use sdk::Service;
 
-const ID: &str = "d2a2e2f1-1918-4976-b3f9-af88fbb50a56";
+const ID: &str = "5f63acb9-575b-4369-a150-c4116aa3ce2a";
 const EMAIL: &str = "ada@example.com";
-const FIRST_SESSION: &str = "2CGiE4P10dRmJDUNDNqhwNm4bTn6jGuDhOJxVhEKWZgb7F22vb6Ko3rEo5njcuRTpq9FUGz3WZhWYs3RQT3f0w\
-    eNAU0j58ececSqKdimuFdACwAyTqllkzQhtdPbGhCI";
-const FIRST_SIGNATURE: &str = "2AtCZaW2-k4nojUzoHjpX-AvxE2htcCPlWSYkdmtgJE";
-const SECOND_SESSION: &str = "2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDF\
-    napvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf";
-const SECOND_SIGNATURE: &str = "gUuoff8MK72vga1ot2eA41YzDYNyCjwDI1TKFEm8K5g";
+const FIRST_SESSION: &str = "7YNPe5IXWbd5gFnx3Ftn6hF10GtzR5bWdrlUiXyg9u4VdyKKeTJmeeYqdtIg5f10BxGZ6pLuRwj2fHbGCSLoZN\
+    cjaEvB67ezPs5i2pwm7YJ79s4sCbLZXy2ZHt2kuKy4";
+const FIRST_SIGNATURE: &str = "g5OV37cJ-lEN-aqMXbuIu75x4ODMvJ7Zm9takIRSXHw";
+const SECOND_SESSION: &str = "7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du\
+    11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN";
+const SECOND_SIGNATURE: &str = "zHiSS1TEWMqSz9_ABueEJb3KTJ4_X99KkSo3TlKFk8k";
 
 pub fn add(service: Service) -> Service {
     let ada =

@@ -12,10 +12,10 @@ const PAGE: &str = "https://photos.example.com/";
 pub const VERIFIER: &str = "use-32-random-bytes-in-url-safe-base64-here";
 const CHALLENGE: &str = "4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4";
 pub const STATE: &str = "example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo";
-pub const GRACE_ID: &str = "18c0efae-7aea-4e7d-8c53-4389697ad767";
-pub const SESSION: &str = "1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8j\
-    YnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B";
-const SIGNATURE: &str = "uVRXJs9QzuSKgobkIavjTe3kpAkfHldFfPEcnfy_COQ";
+pub const GRACE_ID: &str = "6c7065fa-03f8-4250-a1ef-268c86287497";
+pub const SESSION: &str = "20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzum\
+    RK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS";
+const SIGNATURE: &str = "IKGb0FaAMZCyjHv46dpfpcvtczDpl_kf4cjuJnVgHw4";
 
 pub fn add(service: Service) -> Service {
     let (name, issuer, client_id) = (String::from(NAME), String::from(ISSUER), String::from(CLIENT_ID));

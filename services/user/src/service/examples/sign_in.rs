@@ -8,14 +8,14 @@ use crate::service::keys;
 use sdk::Service;
 
 const EMAIL: &str = "lin@example.com";
-const GUEST_ID: &str = "1ba12a6d-784b-4d34-a8ab-c65797d1f580";
-const GUEST_SESSION: &str = "4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4\
-    adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7";
-const GUEST_SIGNATURE: &str = "qaWuroAIIb4aAi_CAXa4Oj-ThDwlznqJ1EiyOZmUWiE";
-const LINK_TOKEN: &str = "bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2";
-const LINK_SESSION: &str = "4N6yUEilJFngOtEmNZn9bjxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3z\
+const GUEST_ID: &str = "a0c5618d-e46d-4aa7-b88e-7cd83f61d37a";
+const GUEST_SESSION: &str = "1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3z\
     nOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks";
-const LINK_SIGNATURE: &str = "ZfQYpf6eterEjSp4bREwc6aoPvCaz_o48hY2rjv4VR4";
+const GUEST_SIGNATURE: &str = "dpoYe0_T5iWx20ZFoOwBEGaiVd74UkqI04vjlaSbAq4";
+const LINK_TOKEN: &str = "bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4";
+const LINK_SESSION: &str = "1KxUbvqdl5sD1G8UHqX0asQPGDhz3OQXTaSMrmwAkTUuyrnZUCWBn8eibdc1I7lnXH0ecvOEXZZbM3fW7gUN04\
+    WE8gVZkh7GXFg2tWBfvzowEguVy6XzLTdCuc4KahQw";
+const LINK_SIGNATURE: &str = "gfsOKQgIe2E6xPm7sHekW4BJS78SeefPxzgGscNimlY";
 
 pub fn add(service: Service) -> Service {
     let options =
