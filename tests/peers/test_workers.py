@@ -2,6 +2,7 @@
 
 import collections
 import importlib
+import itertools
 import json
 import os
 import shutil
@@ -48,7 +49,9 @@ class Workers(PeerTest):
     def test_the_go_client_calls_and_serves(self):
         node = self.start_node()
         self.go("test", "-race", "-count=1", COMMONS_URL=node.url, COMMONS_TOKEN=node.token)
-        self.open_shop([node]).check_contract("go", self.commands["go"])
+        shop = self.open_shop([node])
+        for language in ["go", *self.serving.SCRIPTS]:
+            shop.check_contract(language, self.commands[language])
 
     def test_no_call_fails_and_each_payment_happens_once_while_workers_and_a_node_die(self):
         first = self.start_node()
@@ -57,17 +60,21 @@ class Workers(PeerTest):
             until(lambda it=node: json.loads(it.cli("status", "-o", "json"))["tolerates_failures"], "replicas", 300)
         shop = self.open_shop(nodes)
         payments, is_over = [], threading.Event()
+        # A node prefers its own workers, so the calls begin at each node in turn. The third has no worker.
+        orders = [shop.urls[at:] + shop.urls[:at] for at in range(3)]
+        clients = [self.enterContext(self.serving.Commons(urls, token=first.token)) for urls in orders]
+        prices = itertools.cycle([client.service("shop-prices") for client in clients])
 
         def start_all():
             return {name: shop.start(command, at % 2) for at, (name, command) in enumerate(self.commands.items())}
 
         def pay(order):
-            payments.append(shop.prices.pay(order=order, request_id=str(uuid.uuid4()))["worker"])
+            payments.append(next(prices).pay(order=order, request_id=str(uuid.uuid4()))["worker"])
 
         def make_calls():
             while not is_over.is_set():
                 pay("tea")
-                self.assertEqual(shop.prices.quote(item="tea")["cents"], 100)
+                self.assertEqual(next(prices).quote(item="tea")["cents"], 100)
 
         def wait_for_all_languages():
             since = len(payments)

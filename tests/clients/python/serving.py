@@ -33,7 +33,7 @@ class Shop(contextlib.ExitStack):
 
         cli("add", SOURCES / "prices", "--as", "shop-prices", "--grant", "wallet:Credit")
         cli("push")
-        self.token = cli("token", "create", "--scopes", "shop-prices:serve").strip()
+        self.token = cli("token", "create", "--scope", "shop-prices:serve").strip()
         self.client.wallet.create(id="till")
 
     def start(self, command, first_node=0, token=None):

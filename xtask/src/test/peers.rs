@@ -18,6 +18,9 @@ pub fn run(names: &[String]) -> Result<()> {
     }
     apt::install(apt::BUILD)?;
     let node = cargo::build(Profile::Dev, "commons")?;
+    if names.is_empty() || names.iter().any(|name| name == "workers") {
+        process::run(&mut cargo::with_rocksdb(Profile::Dev, &["build", "--example", "prices"])?)?;
+    }
     let modules = if names.is_empty() { &known } else { names }.iter().map(|name| format!("test_{name}"));
     let mut python = Command::new("python3");
     python.args(["-B", "-m", "unittest", "--verbose"]).args(modules);
