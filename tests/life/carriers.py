@@ -36,6 +36,8 @@ def send(shop: Shop, order: Order, name: str) -> Reply:
             return call_function(shop, "pay", key, n=n)
         case "visitor":
             return shop.send_as_user("/apps/site/", {"n": n}, key)
+        case "endpoint":
+            return shop.send_as_user("shop-api.Tip", {"n": n}, key)
         case "package":
             return shop.account.send("my-points.Earn", {"n": n}, key)
     raise ValueError(name)
@@ -157,8 +159,10 @@ class Carrier:
 CARRIERS = [
     Carrier("function", "function"),
     Carrier("visitor", "visitor"),
+    Carrier("endpoint", "endpoint"),
     Carrier("package", "package"),
     Carrier("trigger", "place", lambda shop: replay(shop, "orders", "function:trigger0")),
+    Carrier("declared", "place", lambda shop: replay(shop, "commons:changes/shop/orders", "function:declared")),
     Carrier("webhook", "place", lambda shop: replay(shop, "orders", "webhook")),
     Carrier("delayed", "dispatch", replay_reminders),
     Carrier("worker", "dispatch", lambda shop: replay(shop, **WORKER)),

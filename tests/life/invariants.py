@@ -12,7 +12,7 @@ from shop import CALLERS, Account, Shop
 
 # No end user may read or write this value.
 MARKED = "marked"
-WITH_DEPOSITS = [*CALLERS, "trigger", "patient", "failing", "cancelled", "welcome"]
+WITH_DEPOSITS = [*CALLERS, "trigger", "declared", "patient", "failing", "cancelled", "welcome"]
 
 
 def wallet(account: Account) -> list[Line]:
@@ -121,5 +121,6 @@ def definitions(account: Account) -> dict[str, Any]:
         "workflows": [account.call("workflow.Describe", name=name)["source"] for name in ["run", "once"]],
         "actors": account.items("actor.Classes", "classes"),
         "package": account.call("package.Read", name="my-points")["interface"],
+        "api": account.call("package.Read", name="shop-api")["interface"],
         "secrets": account.items("secret.List", "keys"),
     }

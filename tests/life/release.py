@@ -31,7 +31,7 @@ class Form:
 class Release:
     """A version of the project. Each number counts how often an operation has changed that part."""
 
-    # The form of the table, and of all code except the workflows and the trigger, which may follow later.
+    # The form of the table, and of all code except the workflows and the triggers, which may follow later.
     form: Form = Form(price=0)
     workflows: Form = Form()
     trigger: Form = Form()
@@ -109,6 +109,7 @@ def files(release: Release, partner: str) -> dict[str, str]:
         "dispatch.js": code("dispatch", reminders=release.reminder_topics()[-1]),
         "site/app.js": code("site", health=200 if release.is_healthy else 500),
         "trigger.js": code("trigger", release.trigger),
+        "api.js": code("api", release.trigger, declared=f"Placed{release.consumer}"),
         "book.js": code("book") + f"// Revision {release.revision}\n",
         **{f"{name}.js": code(name, release.workflows, step_renames=release.step_renames) for name in ["run", "once"]},
         **{f"{name}.js": code(name) for name in ["checkout", "pay", "remind", "timer"]},
@@ -132,10 +133,20 @@ def project(release: Release, partner: str) -> dict[str, Any]:
         "databases": {"shop": {"tables": tables(release)}},
         "topics": {"orders": {"groups": {"webhook": {"webhook_url": f"{partner}/webhook", **RETRIES}}}},
         "functions": functions,
+        "api": {"name": "shop-api", "main": "api.js", "scopes": ["db", "wallet"]},
+        "endpoints": endpoints(release),
         "workflows": {name: entry(name) for name in ["run", "once"]},
         "actors": {"Timer": entry("timer")},
         "apps": {"site": {"folder": "site", "scopes": ["db", "wallet"]}},
         "services": {"my-points": {"grants": grants(partner)}},
+    }
+
+
+def endpoints(release: Release) -> dict[str, Any]:
+    on = {"table": "shop/orders", "ops": ["create", "update"], "changed": ["is_sale"]}
+    return {
+        "Tip": {"end_users": True, "request": {"properties": {"n": {"type": "integer"}}}},
+        f"Placed{release.consumer}": {"on": on, "group": "declared", **RETRIES},
     }
 
 
@@ -144,7 +155,7 @@ def order_properties(release: Release) -> dict[str, Any]:
     form = release.form
     price = {"price": {"type": "integer" if form.price else "string"}}
     if not release.has_edition:
-        return price
+        return price | {"is_sale": {}}
     names = ["is_sale", "count", "last", "paid", f"title{form.title}", f"note{release.drops}"]
     names += [*release.weight_units(), *release.constant_fields()]
     names += numbered("fee", form.price)[1:] if form.price else ["city"]

@@ -19,7 +19,7 @@ from cluster import OPERATOR, Cluster, Reply, addresses
 ACCOUNT = "shop"
 USER = {"email": "ann@example.com", "password": "a long password"}
 # The carriers whose callers retry them.
-CALLERS = ["function", "visitor", "package"]
+CALLERS = ["function", "visitor", "endpoint", "package"]
 
 
 @dataclass
@@ -138,7 +138,9 @@ class Shop:
 
     def report(self, order: Order, carrier: str, symptom: str, detail: object) -> None:
         """Fails the life, unless the table of exceptions has this symptom for an operation that the order has met."""
-        rows = [row for row in exceptions.ROWS if (row.carrier, row.symptom) == (carrier, symptom)]
+        # Both kinds of trigger get the same events through the same groups, so they share their exceptions.
+        listed = "trigger" if carrier == "declared" else carrier
+        rows = [row for row in exceptions.ROWS if (row.carrier, row.symptom) == (listed, symptom)]
         rows = [row for row in rows if order.met.issuperset(row.operation.split())]
         rows = [row for row in rows if not (order.has_edition and row.way_out == "edition")]
         if not rows:

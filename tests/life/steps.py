@@ -16,7 +16,7 @@ import subscriptions
 from clock import DAY, seconds
 from command import Interference
 from oracle import Order, require
-from release import RETRIES, tables
+from release import RETRIES
 from shop import Shop
 
 Action = Callable[[Shop, str], None]
@@ -44,9 +44,10 @@ def crash(shop: Shop, node: str) -> None:
 
 def add_records(shop: Shop, count: str) -> None:
     """Stores more sales than one batch of a migration has. They publish no events, to save time."""
-    schema = tables(shop.oracle.live)
+    schema = shop.account.call("db.DescribeDatabase", database="shop")["tables"]
     require(not shop.oracle.live.form.price, "the step records must come before convert", count)
-    shop.account.call("db.SetSchema", database="shop", tables=schema | {"orders": schema["orders"] | {"topic": ""}})
+    silent = schema["orders"] | {"topic": "", "triggers": {}}
+    shop.account.call("db.SetSchema", database="shop", tables=schema | {"orders": silent})
     for _ in range(int(count) // 50):
         sales = [Order(next(shop.numbers), 0, 0, True, {"place", "edit"}) for _ in range(50)]
         writes = [{"op": "create", "table": "orders", "record": sale.record(shop.oracle.live)} for sale in sales]
