@@ -132,6 +132,10 @@ impl Package {
             memory: service.memory.clone(),
             ..Code::default()
         };
+        // A file may have only triggers, and a variable cannot be empty.
+        if self.endpoints.is_empty() {
+            main.env.edit().clear();
+        }
         // A package gets these from its installer.
         if !self.file.is_package() {
             main.scopes = service.scopes.clone();
