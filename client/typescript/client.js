@@ -37,11 +37,6 @@ export class Client {
   #streams;
   #services;
   #edition;
-  /**
-   * The endpoints of installations that have turned out to be streams.
-   * @type {Set<string>}
-   */
-  #knownStreams = new Set();
 
   /**
    * @param {Record<string, Record<string, Kind>>} services
@@ -103,12 +98,11 @@ export class Client {
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);
-      const path = `${service}/${name}`;
-      const reply = this.#knownStreams.has(path) ? IS_STREAM : await this.#send(kind, service, name, request, options);
+      // For a stream of an installation, this call runs nothing. It also finds a node that works, which opening cannot safely do.
+      const reply = await this.#send(kind, service, name, request, options);
       if (reply !== IS_STREAM) return reply;
-      this.#knownStreams.add(path);
       if (options.idempotencyKey !== undefined) throw new TypeError("idempotencyKey: a stream runs its handler each time it is opened");
-      return this.#streams.open(path, request ?? {}, options);
+      return this.#streams.open(`${service}/${name}`, request ?? {}, options);
     };
     return kind === "stream" ? call : withPaging(call);
   }

@@ -131,7 +131,9 @@ export class Streams {
         }
       }
       // There is no socket, or it never worked.
-      return { items: await this.#transport.stream(`/v1/${endpoint}`, body, attempt, signal) };
+      const released = new AbortController();
+      const closable = { ...attempt, signal: AbortSignal.any([attempt.signal, released.signal]) };
+      return { items: await this.#transport.stream(`/v1/${endpoint}`, body, closable, signal), release: () => released.abort() };
     });
   }
 

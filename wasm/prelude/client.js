@@ -26,7 +26,7 @@ const SERVICES = `account actor address ai analytics answer app avatar bitcoin c
 const STREAMS = [
   ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.Watch", "db.WatchPage", "event.Consume"],
   ...["file.Download", "function.Tail", "helloworld.Stream", "lists.Events", "location.Follow", "mq.Subscribe"],
-  ...["notes.Events", "stream.Subscribe", "user.Events"],
+  ...["notes.Events", "package.Serve", "stream.Subscribe", "user.Events"],
 ];
 const [FIRST_POLL_MS, LONGEST_POLL_MS] = [25, 2000];
 /** @type {string[]} */

@@ -43,9 +43,9 @@ const GENERATORS = [
 ];
 
 const on = (side, value) => JSON.parse(JSON.stringify(value).replaceAll("SIDE", side));
-/** Removes what differs between two equal sides: their names, the times of files and signed links. */
+/** Removes what differs between two equal sides: their names, and the times, tags and links of files. */
 const comparable = (side, value) =>
-  JSON.parse(JSON.stringify(value, (key, field) => (["created", "modified", "url"].includes(key) ? Boolean(field) : field)).replaceAll(side, "SIDE"));
+  JSON.parse(JSON.stringify(value, (key, field) => (["created", "modified", "etag", "url"].includes(key) ? Boolean(field) : field)).replaceAll(side, "SIDE"));
 
 function directly(client, [service, endpoint, body]) {
   const bump = async (tx) => {

@@ -17,8 +17,8 @@ for (const [what, method, request, reason] of [
   ["another user's record", api(bob).look, get("db", "anns"), "not_found"],
   ["a visitor", api(page()).look, get("db", "shared"), undefined],
   ["an ordinary token", api(owner).look, get("db", "shared"), "no_user"],
-  ["a write in an endpoint that reads", api(ann).look, create("db"), "forbidden"],
-  ["a service outside the code's scopes", api(ann).look, { service: "image", endpoint: "List" }, "forbidden"],
+  ["a write in an endpoint that reads", api(ann).look, create("db"), "insufficient_scope"],
+  ["a service outside the code's scopes", api(ann).look, { service: "image", endpoint: "List" }, "insufficient_scope"],
   ["a package's data", api(ann).relay, get("the-inbox.db", "anns"), "closed_to_end_users"],
   ["another endpoint, for a visitor", api(page()).relay, { service: "desk-api", endpoint: "Show", body: { id: "shared" } }, undefined],
   ["an endpoint that is closed", api(ann).relay, { service: "desk-api", endpoint: "Undeclared" }, "closed_to_end_users"],
@@ -26,7 +26,7 @@ for (const [what, method, request, reason] of [
   ["a package under the host's rules", inbox(bob).relay, get("host.db", "anns"), "not_found"],
   ["a package without a grant", inbox(ann).relay, create("host.db"), "not_granted"],
   ["a package's own tables", inbox(ann).relay, get("db", "anns"), "not_allowed"],
-  ["a package at the host's code", inbox(ann).relay, { service: "host.desk-api", endpoint: "Look", body: get("db", "anns") }, "forbidden"],
+  ["a package at the host's code", inbox(ann).relay, { service: "host.desk-api", endpoint: "Look", body: get("db", "anns") }, "insufficient_scope"],
 ]) {
   const result = await method(request);
   assert.equal(result.reason, reason, `${what}: ${JSON.stringify(result)}`);

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 export const [url, token] = process.argv.slice(2);
 const source = await (await fetch(`${url}/client.js`)).text();
-const { Commons } = await import(`data:text/javascript,${encodeURIComponent(source)}`);
+const { Commons } = await import(`data:text/javascript,${encodeURIComponent(`${source}\n//# sourceURL=client.js`)}`);
 export const owner = new Commons({ url, token, timeoutMs: 120_000 });
 const { secret } = await owner.account.createPublishableToken({ scopes: ["*"] });
 

@@ -45,7 +45,7 @@ export async function* Count({ to, key = "count", end, bytes = 0 }) {
 
 export async function* Watch({ key }, { asUser, signal }) {
   try {
-    for await (const { record } of await asUser.db.watch({ table, query: "text == $key", params: { key } })) if (record?.id) yield record;
+    for await (const { records } of await asUser.db.watchPage({ table, query: "text == $key", params: { key } })) yield* records;
   } finally {
     await commons.cache.set({ key, value: `aborted: ${signal.aborted}` });
   }
