@@ -15,6 +15,13 @@ const CHECK: &str = "export async function Check({ proof }) {
 }";
 
 impl Project {
+    async fn club_with_api(node: &Node) -> Result<Project> {
+        let mut project = Project::new(node, "club").await?;
+        project.http = node.caller().new_token("club", &["*", "account", "package"]).await?;
+        project.write("api.js", CHECK)?;
+        Ok(project)
+    }
+
     async fn sign_in_options(&self) -> Result<Value> {
         let options = self.call("user.GetSignInOptions", json!({})).await?["options"].take();
         Ok(json!([options["edition"], options["guests"]]))
@@ -57,8 +64,7 @@ async fn the_edition_reaches_the_sign_in_options_and_keeps_those_that_were_set_b
 #[tokio::test]
 async fn an_endpoint_decides_who_signs_up_and_a_retry_does_not_repeat_its_writes() -> Result<()> {
     let node = node().await?;
-    let project = Project::new(&node, "club").await?;
-    project.write("api.js", CHECK)?;
+    let project = Project::club_with_api(&node).await?;
     project.write("commons.toml", format!("{API}sign_in.before_sign_up = 'club-api.Other'"))?;
     assert_has(&project.refused("push")?, &["before_sign_up", "no [endpoints.Other]"]);
     project.write("commons.toml", format!("{API}sign_in.before_sign_up = 'club-api.Check'"))?;
@@ -77,8 +83,7 @@ async fn an_endpoint_decides_who_signs_up_and_a_retry_does_not_repeat_its_writes
 #[tokio::test]
 async fn a_restricted_session_reaches_no_data_and_no_code() -> Result<()> {
     let node = node().await?;
-    let project = Project::new(&node, "club").await?;
-    project.write("api.js", CHECK)?;
+    let project = Project::club_with_api(&node).await?;
     project.write("site/app.toml", "module = 'app.js'")?;
     project.write(
         "site/app.js",
