@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+import served
 from clock import DAY, HOUR, wait_while
 from oracle import Order
 from shop import Shop
@@ -40,6 +41,8 @@ def send(shop: Shop, order: Order, name: str) -> Reply:
             return shop.send_as_user("shop-api.Tip", {"n": n}, key)
         case "package":
             return shop.account.send("my-points.Earn", {"n": n}, key)
+        case "served":
+            return served.ring(shop, n, key)
     raise ValueError(name)
 
 
@@ -161,6 +164,7 @@ CARRIERS = [
     Carrier("visitor", "visitor"),
     Carrier("endpoint", "endpoint"),
     Carrier("package", "package"),
+    Carrier("served", "served"),
     Carrier("trigger", "place", lambda shop: replay(shop, "orders", "function:trigger0")),
     Carrier("declared", "place", lambda shop: replay(shop, "commons:changes/shop/orders", "function:declared")),
     Carrier("webhook", "place", lambda shop: replay(shop, "orders", "webhook")),

@@ -73,6 +73,7 @@ def waits() -> list[str]:
         "order crash",
         "archive",
         "refused-debit",
+        "served-step",
         "closed-table",
         "deleted-users",
     ]

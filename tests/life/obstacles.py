@@ -6,6 +6,7 @@ from typing import Any
 
 import days
 import pushes
+import served
 from clock import DAY, HOUR, wait_while
 from oracle import require
 from shop import Shop
@@ -61,6 +62,31 @@ def archive_across_rename(shop: Shop, _: str) -> None:
     days.pass_time(shop, days.BACK_OFF)
     second = attempt_job(shop, "orders", archive, is_last=True)
     require((second.code, second.body) == (200, first.body), "a worker does not get its first reply", second)
+
+
+def retry_served_step(shop: Shop, _: str) -> None:
+    """A step calls a worker, which pays and then fails. The operator's retry of the run, weeks later, pays nothing."""
+    account = shop.account
+    wallet = account.call("wallet.Create")["account"]["id"]
+    run = {"name": "ring", "id": wallet}
+    step = f'flow.step("ring", () => commons.call("{served.NAME}", "Ring", {{}}), {{ retries: 0 }})'
+    account.call("workflow.Deploy", source=f"export const ring = workflow((flow) => {step})", edition=2027)
+
+    def attempt(endpoint: str, answer: dict[str, Any], status: str) -> None:
+        def pay(item: Any) -> dict[str, Any]:
+            credit = {"id": wallet, "amount": 1, "reference": "ring"}
+            account.send(f"{served.NAME}.host.wallet.Credit", credit, item["id"] + ".credit")
+            return answer
+
+        with served.worker(shop, pay):
+            account.call(endpoint, **run)
+            wait_while("the run to end", lambda: account.call("workflow.Status", **run)["status"] != status)
+        balance = account.call("wallet.Balance", id=wallet)["balance"]
+        require(balance == "1", "a worker has not paid exactly once", balance)
+
+    attempt("workflow.Start", {"crash": "the till is jammed"}, "failed")
+    days.pass_time(shop, 20 * DAY)
+    attempt("workflow.Retry", {"response": {}}, "completed")
 
 
 def close_other_table(shop: Shop, _: str) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 import carriers
 import invariants
 import pushes
+import served
 from release import RANK_MAX, Release, toml
 from shop import USER, Account, Shop
 
@@ -41,7 +42,9 @@ def install(shop: Shop, first: Release) -> None:
     shutil.copytree(NOTIFICATIONS, inbox / "services/my-inbox", ignore=shutil.ignore_patterns("tests"))
     grants = ["email:Send", "email:Status", "user:Read", "public:unsubscribe"]
     installation = {"grants": grants, "env": {"MAIL_UNVERIFIED": "true"}}
-    (inbox / "commons.toml").write_text(toml({"name": "inbox", "services": {"my-inbox": installation}}))
+    served.write_package(inbox)
+    services = {"my-inbox": installation, served.NAME: {"grants": served.GRANTS}}
+    (inbox / "commons.toml").write_text(toml({"name": "inbox", "services": services}))
     shop.run("push", inbox, token=account.token)
 
     pushes.commit(shop, first)

@@ -19,7 +19,7 @@ from cluster import OPERATOR, Cluster, Reply, addresses
 ACCOUNT = "shop"
 USER = {"email": "ann@example.com", "password": "a long password"}
 # The carriers whose callers retry them.
-CALLERS = ["function", "visitor", "endpoint", "package"]
+CALLERS = ["function", "visitor", "endpoint", "package", "served"]
 
 
 @dataclass

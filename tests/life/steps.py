@@ -89,6 +89,7 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "quota": accounts.fill_quota,
     "crash": crash,
     "refused-debit": obstacles.refuse_debit,
+    "served-step": obstacles.retry_served_step,
     "archive": obstacles.archive_across_rename,
     "closed-table": obstacles.close_other_table,
     "deleted-users": departures.delete_users,
