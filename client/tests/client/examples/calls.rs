@@ -1252,7 +1252,7 @@ example!(dns_whois_1, "dns", "Whois", r#"{"domain":"www.example.com"}"#, |client
         .domain("www.example.com".into())).await?;
 });
 
-example!(email_send_1, "email", "Send", r#"{"from":"Example Shop","to":"joe@example.com","reply_to":"","subject":"Your order has shipped","text_body":"It arrives on Tuesday.","html_body":"","cc":[],"bcc":[],"attachments":[]}"#, |client| {
+example!(email_send_1, "email", "Send", r#"{"from":"Example Shop","to":"joe@example.com","reply_to":"","subject":"Your order has shipped","text_body":"It arrives on Tuesday.","html_body":"","cc":[],"bcc":[],"attachments":[],"unsubscribe_url":""}"#, |client| {
     let reply = client.call(email::SendRequest::default()
         .from("Example Shop".into())
         .to("joe@example.com".into())
@@ -2469,6 +2469,27 @@ example!(package_erase_1, "package", "Erase", r#"{"name":"meeting-rooms"}"#, |cl
         .name("meeting-rooms".into())).await?;
 });
 
+example!(package_serve_1, "package", "Serve", r#"{"name":"meeting-rooms","endpoints":["Book"],"concurrency":8,"label":""}"#, |client| {
+    let mut items = client.stream(package::ServeRequest::default()
+        .name("meeting-rooms".into())
+        .endpoints(vec!["Book".into()])
+        .concurrency(8)).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(package_reply_1, "package", "Reply", r#"{"ticket":"meeting-rooms.1.53f955076a9af49b.0","response":{},"error":null,"crash":"","drain":true}"#, |client| {
+    let reply = client.call(package::ReplyRequest::default()
+        .ticket("meeting-rooms.1.53f955076a9af49b.0".into())
+        .drain(true)).await?;
+});
+
+example!(package_workers_1, "package", "Workers", r#"{"name":"meeting-rooms"}"#, |client| {
+    let reply = client.call(package::WorkersRequest::default()
+        .name("meeting-rooms".into())).await?;
+});
+
 example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase":true,"uppercase":true,"numbers":true,"special":false,"exclude_ambiguous":false,"exclude":"","symbols":"","words":0,"separator":"","count":0}"#, |client| {
     let reply = client.call(password::GenerateRequest {
         length: 16,
@@ -3311,9 +3332,9 @@ example!(user_login_1, "user", "Login", r#"{"username":"","email":"joe@example.c
     }).await?;
 });
 
-example!(user_logout_1, "user", "Logout", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT"}"#, |client| {
+example!(user_logout_1, "user", "Logout", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ"}"#, |client| {
     let reply = client.call(user::LogoutRequest {
-        session_id: "633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT".into(),
+        session_id: "633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ".into(),
     }).await?;
 });
 
@@ -3323,9 +3344,9 @@ example!(user_logoutall_1, "user", "LogoutAll", r#"{"user_id":"user-1"}"#, |clie
     }).await?;
 });
 
-example!(user_readsession_1, "user", "ReadSession", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT"}"#, |client| {
+example!(user_readsession_1, "user", "ReadSession", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ"}"#, |client| {
     let reply = client.call(user::ReadSessionRequest {
-        session_id: "633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT".into(),
+        session_id: "633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ".into(),
     }).await?;
 });
 
@@ -3335,10 +3356,10 @@ example!(user_listsessions_1, "user", "ListSessions", r#"{"user_id":"user-1"}"#,
     }).await?;
 });
 
-example!(user_revokesession_1, "user", "RevokeSession", r#"{"user_id":"user-1","handle":"3fb2cfb8fe21d7663d62fd9e7f7ab6628454c1676077efbc3be1c629c0cba890"}"#, |client| {
+example!(user_revokesession_1, "user", "RevokeSession", r#"{"user_id":"user-1","handle":"babc29c3b76a68e8f2db3d66cea95d15a5b2e6ecc55c578058e6696c839e1e0d"}"#, |client| {
     let reply = client.call(user::RevokeSessionRequest {
         user_id: "user-1".into(),
-        handle: "3fb2cfb8fe21d7663d62fd9e7f7ab6628454c1676077efbc3be1c629c0cba890".into(),
+        handle: "babc29c3b76a68e8f2db3d66cea95d15a5b2e6ecc55c578058e6696c839e1e0d".into(),
     }).await?;
 });
 
@@ -3349,10 +3370,10 @@ example!(user_enrolltotp_1, "user", "EnrollTotp", r#"{"user_id":"user-1","issuer
     }).await?;
 });
 
-example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"334132"}"#, |client| {
+example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"741420"}"#, |client| {
     let reply = client.call(user::VerifyTotpRequest {
         user_id: "user-1".into(),
-        code: "334132".into(),
+        code: "741420".into(),
     }).await?;
 });
 
@@ -3378,9 +3399,9 @@ example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"ema
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJLpmvgcGMWtuDR4zxMoqHm0iLVOk5MWh3xrngT4R9FzVUpiAHwpRl29ogRqTaIuN7lznyzf2zu3BzlmBMt49JzXUQsfAr2BolwyjACBboQ5Upfbu9Y9fXzCv2Y8JjwgTLgWZFtSJsoCbAhVPhGpNpvlbUqvDIbmeiMOSLOb2nwGtze5sSp0fHd3SPWLf838EjhVRZehWxyyj4dAIDOvQTBGhLyDZvV6AuDhZhPP10La"}"#, |client| {
+example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJ3vVEkwTDJK2LcaPxAUwKc6dZ7hCSE0vhOZshqmBjW3zQmqeBbf6TloQj6QxoIh5ApBhaB4K0izHpvKxyBj8hildl3l9GJ17I13hubzr64PMmbQpcEEIdqGr05hdBbIAuWXbLUgTiRDrVZTX5Ertqz5MoPP7zylIDxeLTTc6wzJ5z3Ci0QaQOubme6ZH1dnXIGSOoNLi6tGRpLDUco77ZyvPjNA2JWSqLGHJaUgBOuq"}"#, |client| {
     let reply = client.call(user::VerifyEmailRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJLpmvgcGMWtuDR4zxMoqHm0iLVOk5MWh3xrngT4R9FzVUpiAHwpRl29ogRqTaIuN7lznyzf2zu3BzlmBMt49JzXUQsfAr2BolwyjACBboQ5Upfbu9Y9fXzCv2Y8JjwgTLgWZFtSJsoCbAhVPhGpNpvlbUqvDIbmeiMOSLOb2nwGtze5sSp0fHd3SPWLf838EjhVRZehWxyyj4dAIDOvQTBGhLyDZvV6AuDhZhPP10La".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJ3vVEkwTDJK2LcaPxAUwKc6dZ7hCSE0vhOZshqmBjW3zQmqeBbf6TloQj6QxoIh5ApBhaB4K0izHpvKxyBj8hildl3l9GJ17I13hubzr64PMmbQpcEEIdqGr05hdBbIAuWXbLUgTiRDrVZTX5Ertqz5MoPP7zylIDxeLTTc6wzJ5z3Ci0QaQOubme6ZH1dnXIGSOoNLi6tGRpLDUco77ZyvPjNA2JWSqLGHJaUgBOuq".into(),
     }).await?;
 });
 
@@ -3399,10 +3420,10 @@ example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"e
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"6i95bGr7","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
+example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"LpmvgcGM","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
     let reply = client.call(user::ResetPasswordRequest {
         email: "joe@example.com".into(),
-        code: "6i95bGr7".into(),
+        code: "LpmvgcGM".into(),
         new_password: "Password3".into(),
         confirm_password: "Password3".into(),
     }).await?;
@@ -3419,9 +3440,9 @@ example!(user_sendmagiclink_1, "user", "SendMagicLink", r#"{"email":"joe@example
     }).await?;
 });
 
-example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJiaPZ6l3rpZGMQDB1AN6IN8EqKY2B34fdS8gud3zd3PCTHIQ3qMWvcdLdRbbSHrXJ3UOzaUuGgI1v0sJg3cYp8Tn2xoiWQ7MZzrJW82ZYPi","code":""}"#, |client| {
+example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj","code":""}"#, |client| {
     let reply = client.call(user::VerifyTokenRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJiaPZ6l3rpZGMQDB1AN6IN8EqKY2B34fdS8gud3zd3PCTHIQ3qMWvcdLdRbbSHrXJ3UOzaUuGgI1v0sJg3cYp8Tn2xoiWQ7MZzrJW82ZYPi".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj".into(),
         ..Default::default()
     }).await?;
 });
@@ -3430,7 +3451,7 @@ example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
     let reply = client.call(user::OutboxRequest::default()).await?;
 });
 
-example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{},"guest_session":""}"#, |client| {
+example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{},"guest_session":"","proof":""}"#, |client| {
     let reply = client.call(user::SignUpRequest::default()
         .email("ada@example.com".into())
         .password("Password1".into())).await?;
@@ -3442,9 +3463,9 @@ example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","passwor
         .password("Password1".into())).await?;
 });
 
-example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDFnapvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf"}"#, |client| {
+example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN"}"#, |client| {
     let reply = client.call(user::RefreshRequest::default()
-        .session_id("2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDFnapvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf".into())).await?;
+        .session_id("7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN".into())).await?;
 });
 
 example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
@@ -3490,14 +3511,14 @@ example!(user_startoidc_1, "user", "StartOidc", r#"{"provider":"example","redire
         .code_challenge("4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4".into())).await?;
 });
 
-example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"the-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","totp_code":"","device":"","session_id":""}"#, |client| {
+example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"the-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","totp_code":"","device":"","session_id":"","proof":""}"#, |client| {
     let reply = client.call(user::FinishOidcRequest::default()
         .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
         .code("the-code".into())
         .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())).await?;
 });
 
-example!(user_setsigninoptions_1, "user", "SetSignInOptions", r#"{"options":{"guests":true,"magic_link_urls":["https://photos.example.com/"],"linking":true,"self_deletion":false,"deletion_topic":"","session_seconds":0,"sliding_sessions":false}}"#, |client| {
+example!(user_setsigninoptions_1, "user", "SetSignInOptions", r#"{"options":{"guests":true,"magic_link_urls":["https://photos.example.com/"],"linking":true,"self_deletion":false,"deletion_topic":"","session_seconds":0,"sliding_sessions":false,"edition":0,"refuse_common_passwords":null,"min_password_length":0,"forbidden_password_words":[],"growing_waits":null,"require_second_factor":false,"max_session_seconds":0,"before_sign_up":"","topic":""}}"#, |client| {
     let reply = client.call(user::SetSignInOptionsRequest::default()
         .options(user::SignInOptions::default()
             .guests(true)
@@ -3509,38 +3530,38 @@ example!(user_getsigninoptions_1, "user", "GetSignInOptions", r#"{}"#, |client| 
     let reply = client.call(user::GetSignInOptionsRequest::default()).await?;
 });
 
-example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{"device":""}"#, |client| {
+example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{"device":"","proof":""}"#, |client| {
     let reply = client.call(user::SignInAsGuestRequest::default()).await?;
 });
 
-example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","redirect_url":"","session_id":"4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7"}"#, |client| {
+example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","redirect_url":"","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks","proof":""}"#, |client| {
     let reply = client.call(user::SendSignInLinkRequest::default()
         .email("lin@example.com".into())
-        .session_id("4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7".into())).await?;
+        .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
 });
 
-example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2","totp_code":"","device":"","session_id":"4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7","keep_password":false,"password":""}"#, |client| {
+example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4","totp_code":"","device":"","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks","keep_password":false,"password":"","remove_password":false,"proof":""}"#, |client| {
     let reply = client.call(user::SignInWithLinkRequest::default()
-        .token("bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2".into())
-        .session_id("4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7".into())).await?;
+        .token("bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4".into())
+        .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
 });
 
-example!(user_linkprovider_1, "user", "LinkProvider", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"another-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","session_id":"1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8jYnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B"}"#, |client| {
+example!(user_linkprovider_1, "user", "LinkProvider", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"another-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","session_id":"20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzumRK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS"}"#, |client| {
     let reply = client.call(user::LinkProviderRequest::default()
         .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
         .code("another-code".into())
         .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())
-        .session_id("1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8jYnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B".into())).await?;
+        .session_id("20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzumRK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS".into())).await?;
 });
 
-example!(user_listlinkedproviders_1, "user", "ListLinkedProviders", r#"{"user_id":"18c0efae-7aea-4e7d-8c53-4389697ad767"}"#, |client| {
+example!(user_listlinkedproviders_1, "user", "ListLinkedProviders", r#"{"user_id":"6c7065fa-03f8-4250-a1ef-268c86287497"}"#, |client| {
     let reply = client.call(user::ListLinkedProvidersRequest::default()
-        .user_id("18c0efae-7aea-4e7d-8c53-4389697ad767".into())).await?;
+        .user_id("6c7065fa-03f8-4250-a1ef-268c86287497".into())).await?;
 });
 
-example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"18c0efae-7aea-4e7d-8c53-4389697ad767","id":"af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a"}"#, |client| {
+example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"6c7065fa-03f8-4250-a1ef-268c86287497","id":"af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a"}"#, |client| {
     let reply = client.call(user::UnlinkProviderRequest::default()
-        .user_id("18c0efae-7aea-4e7d-8c53-4389697ad767".into())
+        .user_id("6c7065fa-03f8-4250-a1ef-268c86287497".into())
         .id("af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a".into())).await?;
 });
 
