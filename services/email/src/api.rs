@@ -56,6 +56,8 @@ pub(super) const BODIES_BYTES_MAX: usize = 512 << 10;
 pub(super) const MAIL_BYTES_MAX: usize = 1000 << 10;
 /// A URL must fit into one line of a header.
 pub(super) const URL_BYTES_MAX: usize = 900;
+/// A greater allowance gives a visitor no greater share.
+pub(super) const ALLOWANCE_MAX: u32 = 1_000_000_000;
 
 const FROM: Bound = Bound::chars(1, 128).missing(MISSING_FIELD, "Missing from name");
 const TO: Bound = Bound::bytes(1, 320).missing(BAD_ADDRESS, "Invalid to address");
@@ -255,6 +257,7 @@ api_types! {
         #[schemars(transform = Bound::bytes(0, 64).on())]
         pub network: String,
         /// The account's allowance.
+        #[schemars(transform = Bound::up_to(ALLOWANCE_MAX as _).on())]
         pub limit: u64,
     }
 

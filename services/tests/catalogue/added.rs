@@ -177,6 +177,7 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("email.send", "request", "cc", "list of string"),
     ("email.send", "request", "bcc", "list of string"),
     ("email.send", "request", "attachments", "list of Attachment"),
+    ("email.send", "request", "unsubscribe_url", "string"),
     ("email.send", "response", "id", "string"),
     ("email.send", "response", "status", "string"),
     ("email.send", "response", "detail", "string"),

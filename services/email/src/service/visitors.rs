@@ -27,7 +27,8 @@ pub async fn count_visitor(cx: &Cx, ip: &str) -> Result<Option<u32>> {
         // Then `user` does not send through this service, and has no allowance.
         return Ok(None);
     }
-    let request = CountVisitorRequest { network: network(ip).to_string(), limit: Class::SignIn.allowance().limit(cx)? };
+    let limit = Class::SignIn.allowance().limit(cx)?.min(ALLOWANCE_MAX.into());
+    let request = CountVisitorRequest { network: network(ip).to_string(), limit };
     // The call has its own request id, because a retry may come from another address.
     let cx = cx.under(&format!(" count visitor {}", sdk::hex(&cx.node_context().random::<16>())));
     let counted = inner::call(&cx, request).await.map_err(|error| error.with_outcome(wire::Outcome::NotRun))?;
