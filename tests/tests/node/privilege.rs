@@ -49,7 +49,7 @@ async fn view_refuses_the_reads_that_reveal_spend_or_contact() -> Result<()> {
         assert_eq!(caller.call("/v1/account/CreateToken", &json!({"scopes": [scope]})).await?.code, code, "{scope}");
     }
     for scope in ["secret:Get", "image:Detect", "db:read"] {
-        let code = json!({"name": "a", "runtime": "js", "source": "export default () => 1", "scopes": [scope]});
+        let code = json!({"name": "report", "runtime": "js", "source": "export default () => 1", "scopes": [scope]});
         assert_eq!(viewer.call("/v1/function/Deploy", &code).await?.code, 403, "{scope}");
     }
 

@@ -26,9 +26,8 @@ pub struct Tokens {
 enum Verb {
     /// Create a token, which is printed only once: commons token create --account acme --scope wallet:read,cache
     Create {
-        /// What the token may call: SERVICE, SERVICE:view (harmless reads), SERVICE:read,
-        /// SERVICE:write or SERVICE:Endpoint. `*` is every service,
-        /// `account` allows managing tokens, and `admin` allows everything
+        /// What the token may call: SERVICE, SERVICE:view (harmless reads), SERVICE:read, SERVICE:write or
+        /// SERVICE:Endpoint. `*` is every service, `account` allows managing tokens, and `admin` allows everything
         #[arg(long, required = true, value_delimiter = ',')]
         scope: Vec<String>,
         /// What the token is used for

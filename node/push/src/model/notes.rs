@@ -67,7 +67,7 @@ documents! {
         commit: String,
         /// The names of the variables that its installer sets.
         variables: Vec<String>,
-        /// For each secret that is copied into it, the key inside and the key in the host.
+        /// For each secret that it gets from its host, the key inside and the key in the host.
         secrets: Map<String>,
     }
 
