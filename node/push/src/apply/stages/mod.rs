@@ -199,7 +199,10 @@ impl<'a> Rollout<'a> {
                 self.earlier.add(step);
                 release.ended_access.extend(access::changes(step).into_iter().filter_map(|change| change.ends));
                 release.ended_access.truncate(ENDED_ACCESS_MAX);
-                release.add_change(format!("{verb} {}", dotted(&step.entry.path)));
+                // Scripts read the list of a new project's first release, which has only the entries of its file.
+                if !(self.earlier.is_first && *step.entry.note.memo.is_implied) {
+                    release.add_change(format!("{verb} {}", dotted(&step.entry.path)));
+                }
             }
         }
         for step in steps.iter().filter(|step| step.entry.is_installation()) {
