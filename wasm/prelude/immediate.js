@@ -15,7 +15,9 @@ Reflect.set(setImmediate, Symbol.for("nodejs.util.promisify.custom"), promised);
 for (const [name, own] of Object.entries({ setImmediate, clearImmediate })) {
   Object.defineProperty(globalThis, name, {
     get: () => (rules().hasImmediates ? own : undefined),
-    set: (value) => void Object.defineProperty(globalThis, name, { value, writable: true, enumerable: true }),
+    set(value) {
+      Object.defineProperty(globalThis, name, { value, writable: true, enumerable: true });
+    },
     configurable: true,
   });
 }
