@@ -42,7 +42,7 @@ async function finds(page, text, posts) {
 
 /** Adds a module outside the site while Vite runs. Its route must get the user and the body. */
 async function addModule(page) {
-  const reply = "new Response(`${JSON.parse(request.headers.get('commons-user')!).email} ${await request.text()}`)";
+  const reply = "new Response(`${JSON.parse(request.headers.get('commons-user')!)?.email} ${await request.text()}`)";
   writeFileSync("functions/echo.ts", `export default { fetch: async (request: Request) => ${reply} };`);
   edit("public/app.toml", "spa = true", 'spa = true\nmodule = "../functions/echo.ts"\nroutes = [\n  "/api/*", # "/src/*"\n]');
   const token = await page.evaluate(async () => (await import("/src/client.ts")).client.auth.caller.session.accessToken);
