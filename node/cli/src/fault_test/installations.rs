@@ -65,10 +65,11 @@ impl World {
         names
     }
 
-    /// Returns the prefixes of the host and of all installations.
+    /// Returns the prefixes of the host and of all installed packages.
     pub fn prefixes(&self) -> Vec<String> {
         let installations = self.installations();
-        [String::new()].into_iter().chain(installations.iter().map(|one| self.prefix(&one.account))).collect()
+        let packages = installations.iter().filter(|one| !one.is_project);
+        [String::new()].into_iter().chain(packages.map(|one| self.prefix(&one.account))).collect()
     }
 
     /// Returns the function of an installation that is public under this id.

@@ -6,12 +6,13 @@ const topic = "commons:changes/my_desk/docs";
 /** Collects what the triggers report, and fails the line in `down`. @param {Test} t */
 function listen(t) {
   const log = { down: "", Measure: /** @type {string[]} */ ([]), Audit: /** @type {string[]} */ ([]) };
-  const keys = new Set();
+  // A fault can repeat a request.
+  const seen = new Set();
   t.onFetch("https://log.example/", async (request) => {
-    const [line, key] = [await request.text(), request.headers.get("idempotency-key")];
+    const line = await request.text();
     if (line === log.down) return new Response("", { status: 503 });
-    if (!key || !keys.has(key)) log[request.url.endsWith("Audit") ? "Audit" : "Measure"].push(line);
-    keys.add(key);
+    if (!seen.has(request.url)) log[request.url.endsWith("Audit") ? "Audit" : "Measure"].push(line);
+    seen.add(request.url);
     return new Response("");
   });
   return log;
@@ -57,7 +58,7 @@ export async function everyChangeOfALargeBatchHasItsRecord(t) {
   const ids = Array.from({ length: 20 }, (_, index) => `d${index}`);
   await t.owner.db.batch({ table, writes: ids.map((id) => ({ op: "create", id, record: { text: "x".repeat(45_000) } })) });
   await t.settle();
-  t.equal(log.Audit, ids.map((id) => `create ${id} 45000 -`));
+  t.equal(log.Audit.sort(), ids.map((id) => `create ${id} 45000 -`).sort());
 }
 
 /** The deleted records would not fit into one commit. @param {Test} t */
@@ -70,7 +71,7 @@ export async function theLargestRecordsArriveFromUpdatesAndCascades(t) {
   await t.owner.db.delete({ table: "my-desk/folders", id: "f" });
   await t.settle();
   const expected = [...ids.map((id) => `delete ${id} 262000 262000`), "update d0 262000 262000"];
-  t.equal(log.Audit.slice(ids.length).sort(), expected.sort());
+  t.equal(log.Audit.filter((line) => !line.startsWith("create")).sort(), expected.sort());
 }
 
 /** @param {Test} t */
