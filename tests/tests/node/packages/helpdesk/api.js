@@ -1,3 +1,5 @@
+/* global commons, Refusal */
+
 const table = "desk/tickets";
 const settled = (call) => call.then((reply) => ({ reply }), ({ code, reason, detail, outcome }) => ({ code, reason, detail, outcome }));
 const add = async (key) => Number((await commons.cache.increment({ key, value: 1 })).value);
