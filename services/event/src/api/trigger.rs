@@ -108,7 +108,7 @@ wire::api_types! {
         /// The forms in which an earlier attempt may have got the message, newest first.
         pub earlier: Vec<EarlierForm>,
         /// The lineage for the span of this attempt, by which the topic recognises the events that it causes.
-        pub lineage: u8,
+        pub lineage: u32,
     }
 
     /// The message of a change event before a field of its table was renamed or backfilled.

@@ -138,7 +138,7 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             break;
         }
         let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
-        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage };
+        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage as u8 };
         let mut report = SettleRequest::default();
         let error = match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, cause, &mut report).await {
             // The job waits for the account.

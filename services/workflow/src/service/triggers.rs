@@ -110,7 +110,7 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
     for _ in 0..BATCH_MAX {
         let Some(delivery) = peek(&cx, &topic, &subscription::consumer(&name)).await? else { break };
-        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage };
+        let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage as u8 };
         let refusal = match has_earlier_run(&cx, &delivery).await? {
             true => None,
             false => start_for(&job, &name, &delivery.event, cause).await?,

@@ -67,7 +67,7 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
         origin: names::shown(&origin),
         predecessor: handover.filter(|it| it.seq == open.seq).map(|it| it.consumer).unwrap_or_default(),
         cause: causes::saved(view, &event.id)?,
-        lineage: Round::of(view, &group, &event.id, &event.key)?.next_lineage(view)?,
+        lineage: Round::of(view, &group, &event.id, &event.key)?.next_lineage(view)?.into(),
         event,
         earlier,
     };
