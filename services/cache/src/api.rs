@@ -19,6 +19,7 @@ endpoints! { cache [BuiltIn, InPackages]:
     [Grantable] reads Handler GetMany(GetManyRequest) -> GetManyResponse;
     [Grantable, Overwrites] Handler SetMany(SetManyRequest) -> SetManyResponse;
     extends(DeleteRequest) since(Format::V7) frees Command DeleteV2(DeleteV2Request) -> DeleteResponse, key key;
+    extends(IncrementRequest) since(Format::V7) Command IncrementV2(IncrementV2Request) -> IncrementResponse, key key;
 }
 
 /// The longest key, in bytes of UTF-8.
@@ -140,16 +141,26 @@ pub struct DeleteResponse {
     pub status: String,
 }
 
-/// Add to a counter. A missing counter starts at 0.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct IncrementRequest {
-    /// The counter's key. Its expiry does not change.
-    #[schemars(transform = KEY.on())]
-    pub key: String,
-    /// The amount to add. 0 only reads the counter.
-    #[schemars(transform = Bound::any().on())]
-    pub value: i64,
+wire::extended_types! {
+    /// Add to a counter. A missing counter starts at 0.
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(default)]
+    pub struct IncrementRequest {
+        /// The counter's key. An expiry that it has does not change.
+        #[schemars(transform = KEY.on())]
+        pub key: String,
+        /// The amount to add. 0 only reads the counter.
+        #[schemars(transform = Bound::any().on())]
+        pub value: i64,
+    }
+
+    /// Add to a counter. A missing counter starts at 0.
+    pub struct IncrementV2Request {
+        ..,
+        /// The time to live in seconds, up to ten years, for a counter that is new or has no expiry. 0 or less sets none.
+        #[schemars(transform = TTL.on())]
+        pub ttl: i64,
+    }
 }
 
 /// The counter after the addition.

@@ -20,6 +20,7 @@ mod functions;
 mod growing;
 mod ignored_flags;
 mod leaving;
+mod limits;
 mod links;
 mod live_queries;
 mod losses;

@@ -23,10 +23,12 @@ const VISITOR_JOURNAL: &str = "visitor_journal";
 /// The name under which the idempotency records with such a budget are counted.
 pub(super) const EXEMPT: &str = "exempt";
 
-/// Returns whether visitors can fill this table. The log of a function or an app keeps only its newest lines.
+/// Returns whether visitors can fill this table. The log of a function or an app keeps only its newest lines, and
+/// the counts of its rate limits expire.
 fn is_filled_by_visitors(system: &System, service: &str, table: &str) -> bool {
     let properties = || system.services.get(service).map(|service| service.definition.properties());
-    [VISITOR_JOURNAL, "log"].contains(&table) && properties().unwrap_or_default().contains(&Property::ServesVisitors)
+    [VISITOR_JOURNAL, "log", "limit_counts"].contains(&table)
+        && properties().unwrap_or_default().contains(&Property::ServesVisitors)
 }
 
 /// Returns the prefixes of all keys that name the account.

@@ -26,6 +26,7 @@ pub fn request(entry: &Entry) -> Code {
         code.env.edit().entry(name.clone()).or_insert(String::new().into());
     }
     add_trigger_settings(&mut code, old, new);
+    add_change(&mut code.limit, &old.limit, &new.limit);
     edition::replace(&mut code.edition, &old.edition);
     // Ask for `none` explicitly, because code that is deployed without scopes gets those of the token that pushes it.
     let names_none = |given: &Value| given.as_array().is_some_and(|all| !all.iter().any(Value::is_string));

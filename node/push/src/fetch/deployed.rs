@@ -45,6 +45,7 @@ pub fn read(api: &Reader, kind: Kind, name: &str) -> Result<Option<Live>> {
     code.backoff_ms.omit_zero();
     code.max_backoff_ms.omit_zero();
     code.release.omit_zero();
+    code.limit.omit_zero();
     edition::normalise(&mut code.edition);
     code.env.set(env_vars.unwrap_or_else(|| deployment.env_vars.clone()));
     if kind.has_script() {

@@ -171,7 +171,9 @@ impl Kind {
             ]),
             Kind::Actor => of_code(&["class", "source", "runtime", "open", "env_vars"]),
             Kind::Workflow => of_code(&["name", "source", "runtime", "env_vars"]),
-            Kind::App => Keys::Listed(&["folder", "build", "scopes", "env", "publishable", "repo", "branch", "path"]),
+            Kind::App => {
+                Keys::Listed(&["folder", "build", "scopes", "env", "publishable", "limit", "repo", "branch", "path"])
+            }
             Kind::Domains => Keys::Listed(&["domains"]),
             Kind::Schedule => without(&["id", "at"]),
         }

@@ -30,6 +30,7 @@ documents! {
         memory: u64,
         private: bool,
         end_users: bool,
+        limit: Vec<String>,
         schedule: String,
         topic: String,
         group: String,
@@ -187,8 +188,10 @@ impl Spec {
             Kind::SignIn => SignIn::parse(keys.into()).into(),
             Kind::Provider => Provider::parse(keys.into()).into(),
             Kind::Installation => Installation::parse(keys.into()).into(),
-            Kind::Function | Kind::Actor | Kind::Workflow | Kind::App => Code::parse(keys.into()).into(),
             Kind::Api => Interface::parse(keys.into()).into(),
+            Kind::Function | Kind::Actor | Kind::Workflow | Kind::App => {
+                Code::parse(keys.into()).with_listed_limit().into()
+            }
             Kind::Domains => Domains::parse(keys.into()).into(),
             Kind::Schedule => Schedule::parse(keys.into()).into(),
             Kind::Mail | Kind::Spam => Spec::Settings(keys),
@@ -209,6 +212,14 @@ impl Spec {
 }
 
 impl Code {
+    /// A project file may give a single limit without a list.
+    fn with_listed_limit(mut self) -> Code {
+        if let Some(only) = self.limit.mistyped().and_then(Value::as_str).map(String::from) {
+            self.limit.set(vec![only]);
+        }
+        self
+    }
+
     /// Returns whether work starts by itself.
     pub(crate) fn has_trigger(&self) -> bool {
         !self.topic.is_empty() || !self.schedule.is_empty()

@@ -18,7 +18,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Instant;
 use wire::endpoint::property::Property;
 use wire::unknown::Strictness;
-use wire::{Endpoint, Error, Kind};
+use wire::{Endpoint, Error, Format, Kind};
 
 /// The id of the cluster token.
 pub(super) const ROOT: &str = "root";
@@ -151,6 +151,16 @@ impl Caller {
             Proof::EndUser { user, .. } => user.user(),
             Proof::Root { .. } => Arc::new(EndUser::default().token(ROOT.into())),
             _ => Arc::new(EndUser::default().token(self.token_id().unwrap_or_default().into())),
+        }
+    }
+
+    /// Works like [`Caller::end_user`], and adds the IP address that rate limits count by.
+    pub(crate) fn end_user_with_ip(&self, active: Format) -> EndUser {
+        let user = Arc::unwrap_or_clone(self.end_user());
+        // Gate: the IP addresses of end users.
+        match self.address().filter(|_| active >= Format::V7) {
+            Some(address) => user.ip(address.to_string()),
+            None => user,
         }
     }
 

@@ -54,7 +54,7 @@ pub async fn dispatch(
         if guest::takes_context(&call.endpoint) {
             call = guest::with_context(caller, call, active)?;
         }
-        return Box::pin(end_users::run(&**inside, &entry, Arc::unwrap_or_clone(caller.end_user()), call)).await;
+        return Box::pin(end_users::run(&**inside, &entry, caller.end_user_with_ip(active), call)).await;
     }
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.

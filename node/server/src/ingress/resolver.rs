@@ -194,7 +194,8 @@ impl IngressState {
         if let Some(name) = address.worker_of {
             known.extend(self.access.installation(caller.host(), name, |_| true).await?);
         }
-        let (scopes, user) = (caller.scopes(), caller.is_end_user().then(|| caller.end_user()));
+        let scopes = caller.scopes();
+        let user = caller.is_end_user().then(|| Arc::new(caller.end_user_with_ip(self.status.active_format())));
         let rights = Rights { route: caller.route().clone(), scopes: &scopes, user };
         let (route, operation) = address.resolve(&self.catalogue, rights, &known).inspect_err(|error| {
             if let (Some(name), None, 401 | 403) = (address.installation, address.service, error.code) {

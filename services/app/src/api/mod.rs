@@ -15,6 +15,7 @@ use service_support_guest::code::{OFFSET, PIECE, Piece};
 use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpResponse, Owned};
+use service_support_guest::limit::LIMITS;
 use service_support_guest::settings::{EDITION, ENV, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
@@ -130,6 +131,8 @@ api_types! {
         pub edition: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
+        /// The rate limits.
+        pub limit: Vec<String>,
     }
 
     /// Creates an app from a git repository, an uploaded archive or a script.
@@ -176,6 +179,9 @@ api_types! {
         /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
+        /// How often its module may run, such as `5/h per address`, `20/h per user` or `200/d`.
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Vec<String>,
     }
 
     /// The deployment has started.
@@ -223,6 +229,9 @@ api_types! {
         /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
+        /// The new rate limits. An empty list removes them.
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Option<Vec<String>>,
     }
 
     /// The deployment has started.

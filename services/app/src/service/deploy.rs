@@ -38,7 +38,7 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
         port: if req.port > 0 { req.port } else { DEFAULT_PORT },
         upload: req.upload,
         source: req.source,
-        settings: Settings::default().env(req.env_vars).scopes(scopes),
+        settings: Settings::default().env(req.env_vars).scopes(scopes).limit(req.limit),
         origin: Origin { repo: req.repo, branch: req.branch, path: req.path, ..Origin::default() },
         ..StoreRequest::default()
     };
@@ -54,6 +54,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
         return Ok(UpdateResponse {});
     }
     let Loaded { app, mut settings, origin, revision, .. } = old;
+    settings.limit = req.limit.unwrap_or(settings.limit);
     settings.set_edition(&cx, req.edition, &req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     let keeps_origin =
@@ -97,6 +98,7 @@ fn check(cx: &Cx, caller: &Context, change: &mut StoreRequest) -> Result<()> {
     origin.is_script |= !change.source.is_empty();
     (change.account, change.request_id) = (cx.account().to_string(), caller.request_id.clone());
     change.settings.check_env()?;
+    change.settings.check_rate_limits(cx)?;
     change.settings.authorize(cx, caller, &[])
 }
 

@@ -23,7 +23,7 @@ use sdk::{Bytes, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::DOMAIN;
-use service_support_guest::{replies, visit};
+use service_support_guest::{limit, replies, visit};
 use service_support_source::repo;
 use wire::edition::BAD_EDITION;
 
@@ -115,6 +115,7 @@ pub fn service() -> Service {
             .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY]),
     );
+    let service = limit::declare::<serve::Apps>(service);
     visit::declare::<serve::Apps>(replies::declare::<serve::Apps>(service))
 }
 

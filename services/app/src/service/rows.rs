@@ -69,6 +69,7 @@ impl Deployed for Record {
         let (shown, Origin { repo, branch, path, .. }) = (&mut self.shown, version.origin.clone());
         let settings = version.open_settings(tx)?;
         (shown.edition, shown.release) = (settings.edition, settings.release);
+        shown.limit = settings.limit;
         (shown.repo, shown.branch, shown.path, shown.scopes) = (repo, branch, path, settings.scopes);
         Ok(())
     }

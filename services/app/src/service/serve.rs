@@ -9,6 +9,7 @@ use service_support_common::inner;
 use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
+use service_support_guest::limit::{self, Usage};
 use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
@@ -58,6 +59,8 @@ async fn run(
     visitor: Option<&Visitor>,
 ) -> Result<HttpResponse> {
     let (name, read) = (&loaded.app.name, || read_code(cx, loaded).boxed());
+    let usage = Usage::one(label(name), &loaded.settings.limit, Some(limit::visitor(&request)));
+    limit::count::<Apps>(cx, &effects, usage).await?;
     let guest =
         Guest { label: label(name), settings: &loaded.settings, digest: &loaded.layout.code_digest, code: &read };
     let ran = guest.run_for(cx, context, request, &effects, visitor).await;

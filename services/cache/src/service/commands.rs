@@ -45,13 +45,17 @@ pub fn delete_if(tx: &mut Tx, req: DeleteV2Request) -> Result<DeleteResponse> {
 }
 
 pub fn increment(tx: &mut Tx, req: IncrementRequest) -> Result<IncrementResponse> {
-    let value = count(tx, req.value, i64::checked_add)?;
+    increment_expiring(tx, req.into())
+}
+
+pub fn increment_expiring(tx: &mut Tx, req: IncrementV2Request) -> Result<IncrementResponse> {
+    let value = count(tx, req.value, i64::checked_add, req.ttl)?;
     Ok(IncrementResponse { key: req.key, value })
 }
 
 pub fn decrement(tx: &mut Tx, req: DecrementRequest) -> Result<DecrementResponse> {
     // This cannot add the negated value, because i64::MIN has no negation.
-    let value = count(tx, req.value, i64::checked_sub)?;
+    let value = count(tx, req.value, i64::checked_sub, 0)?;
     Ok(DecrementResponse { key: req.key, value })
 }
 
@@ -72,7 +76,7 @@ pub fn get_delete(tx: &mut Tx, req: GetDeleteRequest) -> Result<GetDeleteRespons
     Ok(GetDeleteResponse { key: req.key, value, version })
 }
 
-fn count(tx: &mut Tx, by: i64, step: fn(i64, i64) -> Option<i64>) -> Result<i64> {
+fn count(tx: &mut Tx, by: i64, step: fn(i64, i64) -> Option<i64>, ttl: i64) -> Result<i64> {
     let entry = tx.get(&ENTRY)?;
     let held = match &entry {
         Some(entry) => entry.value.parse().map_err(|_| NOT_AN_INTEGER.because("value is not an integer"))?,
@@ -81,7 +85,7 @@ fn count(tx: &mut Tx, by: i64, step: fn(i64, i64) -> Option<i64>) -> Result<i64>
     let value = step(held, by).ok_or_else(|| OUT_OF_RANGE.because("value out of range"))?;
     // Reading a counter writes nothing, so it does not create the counter.
     if by != 0 {
-        let (version, due) = (next_version(tx, entry.as_ref())?, tx.due(&ENTRY)?);
+        let (version, due) = (next_version(tx, entry.as_ref())?, tx.due(&ENTRY)?.or(due(tx, ttl)));
         keep(tx, Entry { value: value.to_string(), version }, due)?;
     }
     Ok(value)

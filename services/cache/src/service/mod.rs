@@ -4,7 +4,9 @@ mod commands;
 mod many;
 
 use crate::api::*;
-use commands::{ENTRY, FLOOR, decrement, delete, delete_if, get, get_delete, increment, list_keys, set, touch};
+use commands::{
+    ENTRY, FLOOR, decrement, delete, delete_if, get, get_delete, increment, increment_expiring, list_keys, set, touch,
+};
 use many::{get_many, set_many};
 use sdk::Service;
 
@@ -28,11 +30,13 @@ pub fn service() -> Service {
         .handler(get_many)
         .handler(set_many)
         .command(delete_if)
+        .command(increment_expiring)
         .refuses::<GetRequest>(&[MISSING_KEY])
         .refuses::<SetRequest>(&[MISSING_KEY, VALUE_TOO_BIG, CONTRADICTION, NOT_ABSENT, OTHER_VERSION])
         .refuses::<DeleteRequest>(&[MISSING_KEY])
         .refuses::<DeleteV2Request>(&[MISSING_KEY, OTHER_VERSION])
         .refuses::<IncrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
+        .refuses::<IncrementV2Request>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<DecrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<TouchRequest>(&[MISSING_KEY])
         .refuses::<GetDeleteRequest>(&[MISSING_KEY])
@@ -102,6 +106,11 @@ pub fn service() -> Service {
             "Delete a key only if it is unchanged",
             DeleteV2Request { key: counter(), if_version: 2 },
             DeleteResponse { status: ok() },
+        )
+        .example(
+            "Count for a minute",
+            IncrementV2Request { key: counter(), value: 1, ttl: 60 },
+            IncrementResponse { key: counter(), value: 1 },
         )
         .example("Delete a key", DeleteRequest { key: name() }, DeleteResponse { status: ok() })
 }

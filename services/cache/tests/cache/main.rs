@@ -333,3 +333,16 @@ fn the_stored_layout_of_rows_is_unchanged() {
         [format!("{row} 0101000000003b9aca0001017602"), format!("02636163686500000000003b9aca00{row} ")]
     );
 }
+
+#[test]
+fn the_ttl_of_an_increment_applies_only_to_a_counter_without_an_expiry() {
+    let cache = cache();
+    let count = |ttl| cache.call(IncrementV2Request::default().key("k".into()).value(1).ttl(ttl)).unwrap().value;
+    assert_eq!([count(0), count(60)], [1, 2]);
+    for _ in 0..2 {
+        cache.advance(secs(59));
+        assert!(count(60) > 1);
+        cache.advance(secs(1));
+        assert_eq!(count(60), 1);
+    }
+}

@@ -43,6 +43,7 @@ api_types! {
         /// `{"old": "new"}`), `backfill` (values for the records that lack them) and `dropped` (a list of fields)
         /// change all its records at once. With `"ids": "users"`, a record is deleted with the user who has its id.
         /// `commons push` adds `triggers`, which must stay for a project's declared triggers to run.
+        /// `limits` (such as `{"create": "30/h per user"}`) says how many records end users may create.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
         /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise

@@ -88,6 +88,9 @@ api_types! {
         pub release: String,
         /// Under edition 2027, a function with a topic or a schedule is private unless this is set. `private` overrides it.
         pub public: bool,
+        /// How often it may be called, such as `5/h per address`, `20/h per user` or `200/d`.
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Vec<String>,
     }
 
     /// The new function.
@@ -162,6 +165,9 @@ api_types! {
         /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
+        /// The new rate limits. An empty list removes them.
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Option<Vec<String>>,
     }
 
     /// The new version is stored.

@@ -15,6 +15,7 @@ use service_support_guest::code::{OFFSET, PIECE, Piece};
 use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
+use service_support_guest::limit::LIMITS;
 use service_support_guest::logs::{LogLines, NUMBER};
 use service_support_guest::settings::{EDITION, ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
@@ -158,6 +159,8 @@ api_types! {
         pub edition: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
+        /// The rate limits.
+        pub limit: Vec<String>,
     }
 
     /// Calls a function with a JSON object.

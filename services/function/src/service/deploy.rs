@@ -48,6 +48,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .timeout(req.timeout.unsigned_abs())
         .memory(req.memory.unsigned_abs())
         .end_users(req.end_users)
+        .limit(req.limit)
         .respond_early(req.respond_early);
     settings.set_edition(cx, req.edition, &req.release)?;
     let private = req.private || !req.public && is_private_by_default(&settings, &req.schedule, &req.topic);
@@ -82,6 +83,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
     settings.end_users = req.end_users.unwrap_or(settings.end_users);
     settings.respond_early = req.respond_early.unwrap_or(settings.respond_early);
+    settings.limit = req.limit.unwrap_or(settings.limit);
     settings.set_edition(&cx, req.edition, &req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
@@ -121,6 +123,7 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         return Err(BAD_SOURCE.because("source and upload: give only one of them"));
     }
     change.settings.check_env()?;
+    change.settings.check_rate_limits(cx)?;
     change.settings.check_timeout(cx)?;
     if change.settings.respond_early && !cx.is_active(Format::V5) {
         return Err(UPGRADE_PENDING.refuse("respond_early needs format 5: upgrade every node, then try again"));

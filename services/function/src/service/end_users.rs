@@ -7,7 +7,10 @@ use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::directory::normal;
+use service_support_guest::effects::Effects;
 use service_support_guest::http::user_header;
+use service_support_guest::limit::Client;
+use std::sync::Arc;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await {
@@ -22,11 +25,15 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
     let invocation = invoke::of_call(&cx, &loaded.function.name, &context).for_end_user().with_request(&req.request)?;
     let mut request = invoke::post(&cx, req.request);
     request.headers.push(user_header(&user));
-    let response = invocation.run(|effects| invoke::run(&cx, &context, &loaded, request, effects)).await;
-    let response = response.map_err(invoke::without_details)?;
+    let cx = &cx;
+    let attempt = |effects: Arc<Effects>| async move {
+        invoke::count(cx, &loaded, &effects, Some(Client::from(&user))).await?;
+        invoke::run(cx, &context, &loaded, request, effects).await
+    };
+    let response = invocation.run(attempt).await.map_err(invoke::without_details)?;
     // A 4xx response is meant for the caller, but the body of a 5xx response often holds an exception.
     if response.status >= 500 {
         return Err(FAILED.because(format!("function failed: status {}", response.status)));
     }
-    invoke::reply(&cx, response, req.any_status)
+    invoke::reply(cx, response, req.any_status)
 }

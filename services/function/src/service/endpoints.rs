@@ -2,12 +2,14 @@
 
 use super::invoke::{self, Functions};
 use crate::api::*;
+use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::effects::Effects;
 use service_support_guest::endpoint::{Contract, PROJECT_PREFIX};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::limit::{self, Client, Usage};
 use service_support_guest::replies::{Retriable, id_for_worker};
 use std::sync::Arc;
 
@@ -19,10 +21,12 @@ pub struct EndpointCall<'a> {
     pub endpoint: &'a str,
     /// What the package has declared about the endpoint.
     pub contract: Arc<dyn Contract>,
-    /// The id of the end user who calls, if any.
-    pub user: Option<&'a str>,
+    /// The end user or visitor who calls, if any.
+    pub user: Option<&'a EndUser>,
     /// What a retry must repeat.
     pub fingerprint: &'a str,
+    /// The endpoint's rate limits.
+    pub limit: &'a [String],
 }
 
 impl EndpointCall<'_> {
@@ -38,7 +42,8 @@ impl EndpointCall<'_> {
         // A request that is not valid still gets its stored response, because an upgrade may have changed the schema.
         let is_announced = self.user.is_none() && body.is_ok();
         let name = self.function.to_string();
-        let attempt = |effects| async move {
+        let usage = self.usage(&label);
+        let attempt = |effects: Arc<Effects>| async move {
             let body = body?;
             let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await.map_err(no_code)?;
             if loaded.function.name.starts_with(PROJECT_PREFIX) && !invoke::serves_project(&loaded) {
@@ -46,6 +51,7 @@ impl EndpointCall<'_> {
             }
             let loaded = Arc::new(loaded);
             let body = body(loaded.clone()).await?;
+            limit::count::<Functions>(cx, &effects, usage).await?;
             let request = HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), body);
             invoke::run_as(cx, &context, label, &loaded, request, effects, None).await
         };
@@ -63,14 +69,23 @@ impl EndpointCall<'_> {
         let (label, invocation) = self.identify(cx, &mut context)?;
         let is_announced = self.user.is_none() && work.is_ok() && !self.contract.only_reads();
         let id = id_for_worker(cx, &label, &context);
-        let attempt = |effects: Arc<Effects>| async move { effects.delegate(work?(id)).await };
+        let usage = self.usage(&label);
+        let attempt = |effects: Arc<Effects>| async move {
+            let work = work?;
+            limit::count::<Functions>(cx, &effects, usage).await?;
+            effects.delegate(work(id)).await
+        };
         if is_announced { Box::pin(invocation.announce_and_run(attempt)).await } else { invocation.run(attempt).await }
+    }
+
+    fn usage(&self, label: &str) -> Usage {
+        Usage::one(label.into(), self.limit, self.user.map(Client::from))
     }
 
     /// Gives the context a request id for this user alone, and returns the invocation with its label.
     fn identify<'c>(&self, cx: &'c Cx, context: &mut Context) -> Result<(String, Retriable<'c, Functions>)> {
         if let Some(user) = self.user {
-            invoke::separate_user(context, user);
+            invoke::separate_user(context, &user.id);
         }
         // The label is part of the invocation's identity, and of the request id of each call that it makes.
         let label = invoke::label(&format!("{}/{}", self.function, self.endpoint));

@@ -12,6 +12,7 @@ use service_support_guest::effects::Effects;
 use service_support_guest::endpoint::PROJECT_PREFIX;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
+use service_support_guest::limit::{self, Client, Usage};
 use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{FAILED_WITH_STATUS, Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
@@ -76,7 +77,7 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     // The code that makes this call may be serving a visitor.
     let may_be_for_visitor = context.depth > 0 && context.invoker().0 == Invoker::Caller;
     let invocation = if may_be_for_visitor { invocation.for_end_user() } else { invocation };
-    let attempt = |effects| async move {
+    let attempt = |effects: Arc<Effects>| async move {
         let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await?;
         if serves_project(&loaded) {
             return Err(NOT_FOUND.because(match changes::is_topic(&loaded.function.topic) {
@@ -84,6 +85,7 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
                 false => "this function serves a project's endpoints: call them by their name",
             }));
         }
+        count(cx, &loaded, &effects, None).await?;
         run(cx, &context, &loaded, post(cx, request), effects).await
     };
     reply(cx, invocation.announce_and_run(attempt).await?, any_status)
@@ -124,9 +126,17 @@ async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpRe
         _ => return Err(NOT_FOUND.because("not found")),
     };
     let invocation = Retriable::<Functions>::of_visit(cx, &label(&loaded.function.name), &req);
-    let attempt =
-        |effects| run_as(cx, &req.context, label(&loaded.function.name), &loaded, req.request, effects, visitor);
+    let attempt = |effects: Arc<Effects>| async move {
+        count(cx, &loaded, &effects, Some(limit::visitor(&req.request))).await?;
+        run_as(cx, &req.context, label(&loaded.function.name), &loaded, req.request, effects, visitor).await
+    };
     Visitor::run(visitor, &invocation, attempt).await.map_err(without_details)
+}
+
+/// Counts an attempt against the function's rate limits.
+pub async fn count(cx: &Cx, loaded: &Loaded, attempt: &Effects, client: Option<Client>) -> Result<()> {
+    let usage = Usage::one(label(&loaded.function.name), &loaded.settings.limit, client);
+    limit::count::<Functions>(cx, attempt, usage).await
 }
 
 /// Removes the error details that only the function's owner may read, such as an exception or the key of a secret.

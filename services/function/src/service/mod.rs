@@ -20,7 +20,7 @@ use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
-use service_support_guest::{replies, visit};
+use service_support_guest::{limit, replies, visit};
 use wire::edition::BAD_EDITION;
 
 const CHANGE_ERRORS: &[Reason] = &[
@@ -51,6 +51,7 @@ const CALL_ERRORS: &[Reason] = &[
     BAD_EDITION,
     BAD_CODE,
     FAILED,
+    limit::LIMIT_REACHED,
     LIMIT_EXCEEDED,
     TIME_LIMIT,
     TOO_BUSY,
@@ -128,6 +129,7 @@ pub fn service() -> Service {
         .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
         .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
     );
+    let service = limit::declare::<invoke::Functions>(service);
     visit::declare::<invoke::Functions>(replies::declare::<invoke::Functions>(service))
 }
 

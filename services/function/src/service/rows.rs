@@ -68,6 +68,7 @@ impl Deployed for Record {
         (shown.end_users, shown.respond_early) = (settings.end_users, settings.respond_early);
         (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
         (shown.edition, shown.release) = (settings.edition, settings.release);
+        shown.limit = settings.limit;
         (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
         Ok(())
     }

@@ -32,12 +32,12 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
     let end_user = user.map(Arc::new);
     let caller = end_user.as_deref();
-    let user = caller.map(|user| user.id.as_str());
+    let limit = &active.limit.clone();
     let declared = Arc::new(Declared { active, of_code: OnceLock::new(), user: end_user.clone(), reader });
     let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
     let admitted = declared.active.admit(request);
     let function = &main_function(&project);
-    let call = EndpointCall { function, endpoint, contract, user, fingerprint: &fingerprint };
+    let call = EndpointCall { function, endpoint, contract, user: caller, fingerprint: &fingerprint, limit };
     let response = if worker_seconds > 0 {
         let attempt = admitted.map(|request| {
             move |id: String| {
@@ -63,7 +63,7 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
         Box::pin(call.run(cx, context, body)).await
     };
     match response {
-        Err(error) if user.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
+        Err(error) if caller.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),
     }
 }

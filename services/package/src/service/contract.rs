@@ -52,6 +52,7 @@ pub fn comparable(declared: &Declaration) -> String {
 pub struct Compiled {
     pub comparable: String,
     pub reads: bool,
+    pub limit: Vec<String>,
     pub end_users: bool,
     pub visitors: bool,
     pub stream: bool,
@@ -71,6 +72,7 @@ impl Compiled {
         Ok(Compiled {
             comparable,
             reads: declared.reads,
+            limit: declared.limit,
             end_users: declared.end_users,
             visitors: declared.visitors,
             stream: declared.stream,

@@ -4,6 +4,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_db::json_schema::{Measure, Validator, unknown_keywords};
+use service_support_guest::limit;
 use std::collections::BTreeSet;
 
 const INTERFACE_BYTES_MAX: usize = 256 << 10;
@@ -32,6 +33,7 @@ pub fn check(interface: &Interface) -> Result<Vec<String>> {
         if endpoint.stream && interface.workers {
             return Err(bad(&format!("{place}.stream"), "workers cannot serve a stream"));
         }
+        limit::check(&endpoint.limit).map_err(|why| bad(&format!("{place}.limit"), &why))?;
         for (reason, status) in &endpoint.errors {
             check_error(reason, *status).map_err(|why| bad(&format!("{place}.errors.{reason}"), why))?;
         }

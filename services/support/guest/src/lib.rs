@@ -33,6 +33,8 @@ pub mod gateway;
 mod host;
 pub mod http;
 mod journal;
+#[doc(hidden)]
+pub mod limit;
 pub mod logs;
 mod observed;
 mod outbound;

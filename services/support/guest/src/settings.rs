@@ -8,10 +8,11 @@ use crate::http::BODY_BYTES_MAX;
 use crate::reasons::BAD_ENV;
 use crate::resources::gateway;
 use sdk::{Cx, Result};
+use service_support_limits::{self as limits, LIMITS};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::api_types;
-use wire::error::reasons::UPGRADE_PENDING;
+use wire::error::reasons::{BAD_FIELD, UPGRADE_PENDING};
 use wire::limits::Bound;
 
 /// An environment variable whose value starts with this stands for the secret with the key that follows.
@@ -80,6 +81,9 @@ api_types! {
         /// The release that its writes carry, if it has one.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
+        /// The rate limits. They need format 7.
+        #[schemars(transform = LIMITS.on())]
+        pub limit: Vec<String>,
     }
 }
 
@@ -131,6 +135,13 @@ impl Settings {
             return Err(UPGRADE_PENDING.refuse("a timeout above 30 seconds needs format 6: upgrade every node first"));
         }
         Ok(())
+    }
+
+    /// Refuses rate limits that are not valid, or that some node would not enforce.
+    #[doc(hidden)]
+    pub fn check_rate_limits(&self, cx: &Cx) -> Result<()> {
+        limits::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))?;
+        if self.limit.is_empty() { Ok(()) } else { limits::check_format(|format| cx.is_active(format)) }
     }
 
     /// Applies an update. An empty value removes a variable, and an empty list leaves the scopes as they are.

@@ -4,8 +4,9 @@
 use crate::accounts::lock;
 use crate::accounts::refusals::too_many;
 use sdk::settings::{Setting, Settings};
+use service_support_guest::limit::network;
 use std::collections::HashMap;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
@@ -128,14 +129,6 @@ impl Drop for Open {
         if let Some(count) = lock(&self.0.counts).by_key.get_mut(&self.1) {
             count.open -= 1;
         }
-    }
-}
-
-/// Returns the /64 network of an IPv6 address, because one subscriber has all addresses in it.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
-        address => address,
     }
 }
 

@@ -51,6 +51,9 @@ api_types! {
         /// In a database, the user's email address if they have proved that they own it, or else empty.
         #[schemars(transform = USER.on())]
         pub email: String,
+        /// In a transaction, the caller's IP address. It needs format 7.
+        #[schemars(transform = USER.on())]
+        pub ip: String,
     }
 
     /// Looks up a table for a watcher. The id is empty while the table does not exist.

@@ -22,6 +22,7 @@
 //! | [`reads`], [`shortcut`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
+//! | [`rates`] | Limits how many records end users create in a period. |
 //! | [`user_tables`], [`user_erasure`] | Guard the tables whose ids are users, and delete the records of deleted users. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`migrations`] | Records migrations, and the restore that may have undone some. |
@@ -61,6 +62,7 @@ pub mod parameters;
 mod partial_index;
 pub mod permissions;
 pub mod policy;
+mod rates;
 pub mod reads;
 pub mod references;
 pub mod resolver;
@@ -120,6 +122,7 @@ const TRANSACT_ERRORS: &[Reason] = &[
     RESTORING,
     MIGRATING,
     FULL,
+    service_support_limits::LIMIT_REACHED,
     TRANSACTION_TOO_LARGE,
     LOOKUP_TOO_LARGE,
 ];
@@ -143,6 +146,7 @@ pub fn register(service: Service) -> Service {
         .row(&tombstones::REPLACED)
         .row(&user_tables::IDS_ARE_USERS)
         .table(&imports::IMPORTED)
+        .table(&service_support_limits::COUNTS)
         .row(&migrations::RECORDED)
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)
@@ -224,9 +228,10 @@ pub fn register(service: Service) -> Service {
     examples::of_databases(conversion::register(service))
 }
 
-/// A user may prove or change their address between two attempts of a write.
+/// A user may prove or change their email address, or move to another network, between two attempts of a write.
 fn clear_address(user: &mut Option<inner::Reader>) {
     if let Some(user) = user {
         user.email.clear();
+        user.ip.clear();
     }
 }

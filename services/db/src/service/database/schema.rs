@@ -78,6 +78,7 @@ pub struct TableSchema {
     pub search: String,
     pub topic: String,
     pub triggers: Triggers,
+    pub create_limits: Vec<String>,
     pub declared: Declared,
 }
 

@@ -3,7 +3,7 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{alteration, defaults, deletion, events, marks, misfits, partial_index, review, user_tables};
+use super::{alteration, defaults, deletion, events, marks, misfits, partial_index, rates, review, user_tables};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -73,6 +73,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         return Err(bad("tables", format!("a schema has at most {SCHEMA_BYTES_MAX} bytes")));
     }
     let mut schema = Schema::parse(source)?;
+    rates::check_format(tx, &schema)?;
     alteration::retire_names(old, &mut schema)?;
     events::admit_triggers(tx, old, &mut schema)?;
     let text = serde_json::to_string(&schema.source).map_err(|why| bad("tables", why))?;

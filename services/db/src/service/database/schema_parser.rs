@@ -3,6 +3,7 @@
 use super::declared::Declared;
 use super::partial_index;
 use super::policy::Policy;
+use super::rates::{self, WrittenLimits};
 use super::schema::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required};
 use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::shape::{self, Shape};
@@ -40,6 +41,7 @@ struct Definition {
     topic: String,
     triggers: Triggers,
     ids: Option<String>,
+    limits: WrittenLimits,
     // [`Declared`] reads these.
     #[serde(rename = "renamed")]
     _renamed: IgnoredAny,
@@ -163,13 +165,14 @@ impl Parser<'_> {
         if !written.is_object() {
             return Err(bad(&place, "must be an object"));
         }
-        let Definition { schema, rules, fields, indexes, references, search, topic, triggers, ids, .. } =
+        let Definition { schema, rules, fields, indexes, references, search, topic, triggers, ids, limits, .. } =
             Definition::deserialize(written).map_err(|why| bad(&place, why))?;
         if topic.len() > NAME_BYTES_MAX {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
         }
         let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
         table.policy = self.policy;
+        table.create_limits = rates::parse(&format!("{place}.limits.create"), limits.create)?;
         table.types = self.types.remove(name).unwrap_or_default();
         table.ids_are_users = match ids.as_deref() {
             None => false,

@@ -38,7 +38,7 @@ pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Wri
 
 pub async fn send(cx: &Cx, user: Option<&EndUser>, apply: Apply) -> Result<TransactV2Response> {
     let only_deletes = apply.transaction.writes.iter().all(|write| write.op == Op::Delete);
-    let apply = apply.user(user.map(rules::database_reader));
+    let apply = apply.user(user.map(|user| rules::database_reader(user).ip(user.ip.clone())));
     if !only_deletes {
         return call(cx, unparsed::Apply::from(apply)).await;
     }

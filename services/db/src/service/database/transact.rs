@@ -4,7 +4,7 @@ use super::limits::{KEPT_BYTES_MAX, RETURNED_BYTES_MAX, explained, too_large};
 use super::schema::Schema;
 use super::selection::{self, Selector};
 use super::transaction::Transaction;
-use super::{catalog, checks, fields, permissions, typed_write, user_tables};
+use super::{catalog, checks, fields, permissions, rates, typed_write, user_tables};
 use crate::api::{inner::*, *};
 use crate::service::query::Query;
 use crate::service::record::stored;
@@ -203,6 +203,9 @@ impl<'a> Run<'a> {
 
     fn commit(mut self, tx: &mut Tx) -> Result<TransactV2Response> {
         self.transaction.constraints.check_all(tx, self.positions, &mut self.transaction.budget)?;
+        if let Some(user) = self.reader {
+            rates::count_created(tx, self.schema, user, &self.transaction.created)?;
+        }
         for (at, selector) in std::mem::take(&mut self.to_return) {
             self.return_record(tx, at, &selector).map_err(|error| self.at_write(error, at))?;
         }

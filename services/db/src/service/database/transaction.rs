@@ -40,6 +40,8 @@ pub struct Transaction<'a> {
     pub budget: Budget,
     /// The number of records that have been changed.
     pub changed: usize,
+    /// The number of new records in each table that limits them.
+    pub created: BTreeMap<&'a str, u32>,
     written_bytes: usize,
     /// For each changed table that keeps a history, the recorder that adds the replaced records to it.
     recorders: BTreeMap<&'a str, Option<Recorder>>,
@@ -68,6 +70,7 @@ impl<'a> Transaction<'a> {
             user,
             budget,
             changed: 0,
+            created: BTreeMap::new(),
             written_bytes: 0,
             recorders,
             recorded_bytes: 0,
@@ -371,6 +374,9 @@ impl<'a> Transaction<'a> {
                 return Err(FULL.because(format!("the table holds at most {} records", state.head.max_rows)));
             }
             state.head.count += 1;
+            if !table.create_limits.is_empty() {
+                *self.created.entry(&table.name).or_default() += 1;
+            }
         }
         let op = if old.is_some() { "update" } else { "create" };
         let version = self.log(&mut section, table, &mut state, op, id, old.as_ref())?;

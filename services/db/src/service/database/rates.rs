@@ -1,0 +1,45 @@
+//! The `limits` of a table, which say how many records end users may create in a period.
+//!
+//! The transaction itself counts its records. One that fails therefore counts nothing, and neither does a retry.
+
+use super::schema::Schema;
+use super::schema_syntax::bad;
+use crate::api::inner::Reader;
+use sdk::prelude::*;
+use serde_json::Value;
+use service_support_limits::{self as limits, Client, Usage};
+use std::collections::BTreeMap;
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "`limits` as an object with the key `create`")]
+pub struct WrittenLimits {
+    pub create: Value,
+}
+
+/// Reads one limit, or a list of them.
+pub fn parse(place: &str, written: Value) -> Result<Vec<String>> {
+    let texts = match written {
+        Value::Null => vec![],
+        Value::String(text) => vec![text],
+        list => serde_json::from_value(list).map_err(|_| bad(place, "must be a text or a list of texts"))?,
+    };
+    limits::check(&texts).map_err(|why| bad(place, why))?;
+    Ok(texts)
+}
+
+/// Refuses a schema that an older node could not read.
+pub fn check_format(tx: &Tx, schema: &Schema) -> Result<()> {
+    let has_limits = schema.source.tables.values().any(|table| table.get("limits").is_some());
+    if has_limits { limits::check_format(|format| tx.is_active(format)) } else { Ok(()) }
+}
+
+/// Counts the records that an end user has created in each table.
+pub fn count_created(tx: &mut Tx, schema: &Schema, user: &Reader, created: &BTreeMap<&str, u32>) -> Result<()> {
+    for (&table, &records) in created {
+        let client = Client::default().user(user.user.clone()).ip(user.ip.clone());
+        let usage = Usage::one(format!("create {table}"), &schema.tables[table].create_limits, Some(client));
+        let at_table = |error: Error| Error { detail: format!("new records in {table}: {}", error.detail), ..error };
+        limits::spend(tx, &usage.amount(records)).map_err(at_table)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,40 @@
+//! Applies the rate limits of an endpoint, a function or an app.
+
+pub use service_support_limits::{Client, LIMIT_REACHED, LIMITS, Usage, check, network};
+
+use crate::attempts::GuestService;
+use crate::effects::Effects;
+use crate::http::{ADDRESS_HEADER, HttpRequest};
+use crate::journal::entry::digest;
+use crate::visitors;
+use sdk::{Bytes, Cx, Result, Service};
+use service_support_limits::{self as limits, LimitedService};
+use std::marker::PhantomData;
+
+#[derive(Clone, Default)]
+struct Limited<S>(PhantomData<S>);
+
+impl<S: GuestService> LimitedService for Limited<S> {
+    const NAME: &'static str = S::NAME;
+}
+
+/// Adds the counts and their command to a service.
+pub fn declare<S: GuestService>(service: Service) -> Service {
+    limits::declare::<Limited<S>>(service)
+}
+
+/// Returns the sender of a request to a public URL, from the headers that only the node can set.
+pub fn visitor(request: &HttpRequest) -> Client {
+    let address = request.headers.iter().find(|header| header.name == ADDRESS_HEADER);
+    let ip = address.map(|header| header.value.clone()).unwrap_or_default();
+    Client::default().user(visitors::user_id(request).unwrap_or_default()).ip(ip)
+}
+
+/// Counts an attempt that is about to run. A retry that gets a stored response, or joins another, makes no attempt.
+pub async fn count<S: GuestService>(cx: &Cx, attempt: &Effects, mut usage: Usage) -> Result<()> {
+    if let Some(store) = attempt.store.as_ref().filter(|_| !usage.limits.is_empty()) {
+        // Another request under the id of a failed one is no retry. It could be another guess of a password.
+        usage.call = Bytes(digest(&(&store.invocation, &attempt.caller.fingerprint)).to_vec());
+    }
+    limits::count::<Limited<S>>(cx, usage).await
+}

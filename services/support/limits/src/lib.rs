@@ -1,0 +1,31 @@
+//! The rate limits that users declare, such as `20/h per user`.
+//!
+//! A *subject* is what has limits, such as one function. All its counts are rows of one entity, so they hold across the
+//! cluster, and a [`Usage`] is counted against all limits or against none. A period begins with its first usage, and
+//! its row expires when it ends.
+//!
+//! | To | Use |
+//! |---|---|
+//! | Validate limits before storing them | [`check`] and [`check_format`] |
+//! | Count in a command, together with the work itself | [`spend`], after registering [`COUNTS`] |
+//! | Count in a handler, before the work | [`count`], after [`declare`] |
+
+mod command;
+mod counts;
+mod syntax;
+
+pub use command::{LimitedService, count, declare};
+pub use counts::{COUNTS, Client, LIMIT_REACHED, Usage, network, spend};
+pub use syntax::{LIMITS, check};
+
+use sdk::{Format, Result};
+use wire::error::reasons::UPGRADE_PENDING;
+
+/// Fails while some node would not enforce limits.
+pub fn check_format(is_active: impl Fn(Format) -> bool) -> Result<()> {
+    // Gate: rate limits.
+    if is_active(Format::V7) {
+        return Ok(());
+    }
+    Err(UPGRADE_PENDING.refuse("rate limits can be used once every node has been upgraded"))
+}
