@@ -40,7 +40,10 @@ pub struct Client {
     installation: Option<Arc<str>>,
     stale_ok: bool,
     pub(crate) trace: Trace,
+    on_failure: Option<Arc<FailureHook>>,
 }
+
+type FailureHook = dyn Fn(&wire::Error, &str) + Send + Sync;
 
 /// An endpoint's response, together with whether it may be stale. [`Client::call_detailed`] and
 /// [`Client::call_json_detailed`] return it.
@@ -99,6 +102,7 @@ impl Client {
             installation: None,
             stale_ok: false,
             trace: Trace::default(),
+            on_failure: None,
         }
     }
 
@@ -112,6 +116,12 @@ impl Client {
     /// the trace.
     pub fn with_trace(&self, trace: Trace) -> Client {
         Client { trace, ..self.clone() }
+    }
+
+    /// Returns a client that tells `report` of each error with which a node answers a call, even if the call is then
+    /// retried. The second argument is the trace id, which `commons requests ID` takes.
+    pub fn on_failure(&self, report: impl Fn(&wire::Error, &str) + Send + Sync + 'static) -> Client {
+        Client { on_failure: Some(Arc::new(report)), ..self.clone() }
     }
 
     /// Returns a client whose calls have this time limit, including retries. The limit is at most 60 s, or 16 minutes
@@ -330,9 +340,12 @@ impl Client {
             let outcome = if is_read { Outcome::NotRun } else { Outcome::Unknown };
             return Attempt::Final(Error::TimedOut { after: self.time_for(envelope), outcome });
         };
+        if let (Some(report), CallResult::Failed(error, Some(id))) = (&self.on_failure, &result) {
+            report(error, &format!("{:032x}", u128::from_be_bytes(*id)));
+        }
         match result {
             CallResult::Reply(reply) => Attempt::Answered(reply),
-            CallResult::Failed(error) if error.is(&reasons::OTHER_SCHEMA) && !as_json => {
+            CallResult::Failed(error, _) if error.is(&reasons::OTHER_SCHEMA) && !as_json => {
                 match envelope.request.type_id() {
                     Some(kind) => {
                         link.send_json_from_now_on(kind);
@@ -341,12 +354,12 @@ impl Client {
                     None => Attempt::Final(Error::Answered(error)),
                 }
             }
-            CallResult::Failed(error) if is_retryable(&error) => {
+            CallResult::Failed(error, _) if is_retryable(&error) => {
                 self.inner.on_error(&error, &link);
                 let asked = Duration::from_millis(error.retry_after_ms.into());
                 Attempt::Retry(Error::Answered(error), asked)
             }
-            CallResult::Failed(error) => Attempt::Final(Error::Answered(error)),
+            CallResult::Failed(error, _) => Attempt::Final(Error::Answered(error)),
             CallResult::Lost { sent } => {
                 self.inner.direct.refresh_soon();
                 let outcome = if sent && !is_read { Outcome::Unknown } else { Outcome::NotRun };

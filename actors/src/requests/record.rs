@@ -31,10 +31,12 @@ pub enum Field {
     Installation,
     /// The id of that installation, by which the record is erased with it.
     InstallationId,
+    /// `cli` or `console`, if that tool has made the call for its own work.
+    Tool,
 }
 
 impl Field {
-    pub(super) const ALL: [Field; 12] = [
+    pub(super) const ALL: [Field; 13] = [
         Field::Reason,
         Field::Token,
         Field::User,
@@ -47,6 +49,7 @@ impl Field {
         Field::Rule,
         Field::Installation,
         Field::InstallationId,
+        Field::Tool,
     ];
 }
 

@@ -173,7 +173,7 @@ impl Driver {
                 Frame::new(Kind::Cancel, stream, Bytes::new()).encode(&mut self.out);
                 if let Some(Waiting::Call(answer, _)) = self.waiting.remove(&stream) {
                     let detail = "this endpoint is a stream: open it with `stream` or `stream_json`";
-                    drop(answer.send(CallResult::Failed(BAD_BODY.refuse(detail))));
+                    drop(answer.send(CallResult::Failed(BAD_BODY.refuse(detail), None)));
                 }
                 return Some(());
             }
@@ -193,7 +193,8 @@ impl Driver {
                 drop(answer.send(CallResult::Reply(codec::decode(&frame.payload).ok()?)))
             }
             (Kind::Error, Waiting::Call(answer, _)) => {
-                drop(answer.send(CallResult::Failed(codec::decode(&frame.payload).ok()?)))
+                let trace_id = Some(frame.trace.trace).filter(|id| *id != [0; 16]);
+                drop(answer.send(CallResult::Failed(codec::decode(&frame.payload).ok()?, trace_id)))
             }
             (Kind::Error, Waiting::Stream(items)) => {
                 drop(items.try_send(Event::Failed(codec::decode(&frame.payload).ok()?)))

@@ -38,7 +38,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug)]
 pub enum CallResult {
     Reply(Reply),
-    Failed(wire::Error),
+    /// The error, and the trace id under which the node has logged the call.
+    Failed(wire::Error, Option<[u8; 16]>),
     /// The connection broke. If `sent` is false, the node never received the call.
     Lost {
         sent: bool,

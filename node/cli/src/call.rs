@@ -29,6 +29,7 @@ pub fn run(mut call: Call, mut target: ConnectArgs, output: Option<Format>) -> E
     let mut format = output;
     let done = on_runtime(async {
         let Some(prepared) = prepare(&mut call, &mut target, &mut format).await? else { return Ok(()) };
+        target.is_direct_call = true;
         let client = target.connect().await?;
         send(client, &call, prepared, format.unwrap_or(Format::Json)).await
     });

@@ -43,6 +43,9 @@ pub struct ConnectArgs {
     /// The installation whose services are called instead of the account's.
     #[arg(skip)]
     pub installation: Option<String>,
+    /// Whether the user has written the call. The request log hides those that a command makes for its own work.
+    #[arg(skip)]
+    pub is_direct_call: bool,
 }
 
 // A command that can also act inside an installation. A doc comment would replace the command's help text.
@@ -98,8 +101,9 @@ impl ConnectArgs {
         let context = self.resolve()?;
         let token = token_of(&context)?;
         let ca = context.ca.as_ref().map(|path| read("--ca", path)).transpose()?;
+        let agent = if self.is_direct_call { "commons" } else { "commons-tool" };
         let connect = |node: String, ca: Option<String>| {
-            let builder = Client::builder().agent(format!("commons/{}", node_server::VERSION)).node(node).token(&token);
+            let builder = Client::builder().agent(format!("{agent}/{}", node_server::VERSION)).node(node).token(&token);
             ca.into_iter().fold(builder, |builder, ca| builder.ca(ca)).connect()
         };
         let _spinner = Spinner::start("connecting");

@@ -14,8 +14,8 @@ import { link } from "./grid.js";
 const ERRORS_MAX = 5;
 /** How many lines are shown on each side of the one that threw. */
 const LINES_AROUND = 3;
-/** A frame in a script that is deployed as it was written. Those of a bundle name files that the node does not have. */
-const FRAME = /^\s+at (?:.*\()?function\.[jt]s:(\d+)/m;
+/** A frame in the user's code, with its file and line. The runtime's own modules have a colon in their names. */
+const FRAME = /^\s+at (?:.*\()?([^:(\n]+\.[cm]?[jt]s):(\d+)/m;
 
 /** @param {number} code */
 const tone = (code) => (code < 400 ? "good" : code < 500 ? "warn" : "bad");
@@ -116,10 +116,12 @@ function errorCards(rows, scriptOf) {
   const errors = rows.flatMap((span) => span.logs.filter((/** @type {Row} */ line) => line.level === "error").map((/** @type {Row} */ { text }) => ({ span, text })));
   const distinct = Map.groupBy(errors, ({ span, text }) => `${span.target} ${text.match(/\n\s+at .*/s)?.[0].trim() ?? text}`);
   return Promise.all([...distinct.values()].slice(0, ERRORS_MAX).map(async ([{ span, text }]) => {
-    const line = Number(text.match(FRAME)?.[1]);
+    const [, file, line] = text.match(FRAME) ?? [];
     const script = line ? await scriptOf(span.target) : undefined;
+    // The frames of a bundle name files that the node does not have.
+    const isOfScript = script?.source && (/^function\.[jt]s$/.test(file) || !script.source.includes("\n//# sourceMappingURL="));
     const title = `Error in ${span.kind === "code" ? "" : `${span.kind} `}${nameOf(span)}`;
-    return card(title, [codeBlock(text.trimEnd()), script?.source && excerpt(script, line, span)], targetLink(span));
+    return card(title, [codeBlock(text.trimEnd()), isOfScript && excerpt(script, Number(line), span)], targetLink(span));
   }));
 }
 

@@ -12,7 +12,7 @@ import { cell, filterField, grid, itemHeading, link } from "./grid.js";
 /** @import { Context, Row, Values } from "./grid.js" */
 
 const CALLS_MAX = 100;
-const SHOWN = [["", "All requests"], ["failed", "Only errors"], ["nested", "Calls by code too"]];
+const SHOWN = [["", "All requests"], ["failed", "Only errors"], ["nested", "Calls by code and tools too"]];
 
 /** @param {Context} context */
 export function calls(context) {
@@ -46,7 +46,7 @@ function list(context) {
       const [name, path, service, user] = ["target", "path", "service", "user"].map((key) => texts[key]?.trim() ?? "");
       if (user && !typed.has(user)) typed.set(user, await users.idsOf(user));
       const request = {
-        account: context.caller.account, requests: show !== "nested", failed: show === "failed", limit: CALLS_MAX,
+        account: context.caller.account, requests: show !== "nested", hide_tools: show !== "nested", failed: show === "failed", limit: CALLS_MAX,
         path, service: service.toLowerCase(), user: typed.get(user)?.[0] ?? user, code: Number(code ?? 0), min_duration_ms: Number(slow ?? 0),
       };
       const targets = name && !/[: ]/.test(name) ? [`app:${name}`, `function:${name}`] : [name.replace(" ", ":")];

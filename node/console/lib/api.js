@@ -67,10 +67,12 @@ function forgetRequestsTo(prefix) {
 async function sendOnce(path, { body, signal, headers, token: given } = {}) {
   const token = given === undefined ? await tokenFor(path) : given;
   const isOfChosenAccount = isChosenToken(token);
+  // The request log hides the console's own calls. Only those that a user writes in the explorer are traced.
+  const tool = headers && "traceparent" in headers ? {} : { "Commons-Tool": "console" };
   const response = await fetch(path, {
     method: body ? "POST" : "GET",
     body: JSON.stringify(body),
-    headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }), ...headers },
+    headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }), ...tool, ...headers },
     credentials: "omit",
     signal,
   }).catch(() => {

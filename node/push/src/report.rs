@@ -117,7 +117,11 @@ impl<'a> Report<'a> {
     }
 
     pub fn warn_of(&self, step: &Step, warnings: &[String]) {
-        warnings.iter().for_each(|warning| self.warn(&format!("{}: {warning}", dotted(&step.entry.path))));
+        let is_shown = |it: &&String| self.verbosity == Verbosity::DryRun || !step.entry.old_warnings.contains(it);
+        warnings
+            .iter()
+            .filter(is_shown)
+            .for_each(|warning| self.warn(&format!("{}: {warning}", dotted(&step.entry.path))));
     }
 
     pub fn warn(&self, warning: &str) {

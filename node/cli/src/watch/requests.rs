@@ -9,6 +9,7 @@ use crate::output::{self, Format, by_severity, one_line, show, show_item};
 use actors::system::PAGE_MAX;
 use client::Client;
 use node_server::accounts::api::{ReadTraceRequest, RecentCall, RecentCallsRequest, TraceSpan};
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
@@ -59,10 +60,10 @@ struct List {
     /// Only calls of this service
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// Only requests of this end user
-    #[arg(long, value_name = "ID")]
+    /// Only requests of the end user with this id or email address
+    #[arg(long, value_name = "USER")]
     user: Option<String>,
-    /// Also list the calls that functions, apps and workflows made
+    /// Also list the calls that functions, apps, workflows, the CLI and the console made
     #[arg(long)]
     all: bool,
     /// The number of recent requests to print
@@ -88,16 +89,18 @@ pub async fn run(client: &Client, Requests { id, account, list }: Requests, form
 async fn print_list(client: &Client, account: String, list: List, format: Format) -> Result<(), Failure> {
     let (app, function) =
         (list.app.map(|name| format!("app:{name}")), list.function.map(|name| format!("function:{name}")));
+    let user = user_id(client, &account, list.user.unwrap_or_default()).await?;
     let request = RecentCallsRequest::default()
         .account(account)
         .requests(!list.all)
+        .hide_tools(!list.all)
         .failed(list.failed)
         .code(list.status.unwrap_or(0))
         .min_duration_ms(list.slower_than.unwrap_or(0).into())
         .target(app.or(function).unwrap_or_default().to_ascii_lowercase())
         .path(list.path.map(|path| if path.starts_with('/') { path } else { format!("/{path}") }).unwrap_or_default())
         .service(list.service.unwrap_or_default())
-        .user(list.user.unwrap_or_default())
+        .user(user)
         .limit(if list.follow { PAGE_MAX.into() } else { list.limit.into() });
     let reply = ask(client, &request).await?;
     reply.calls.iter().take(list.limit.into()).rev().try_for_each(|call| show_item(format, call, line))?;
@@ -109,6 +112,25 @@ async fn print_list(client: &Client, account: String, list: List, format: Format
         output::remark("no recent requests match");
     }
     Ok(())
+}
+
+/// Looks up the user who has an address. An id may contain `@` too, so a text that is not found counts as one.
+async fn user_id(client: &Client, account: &str, user: String) -> Result<String, Failure> {
+    if !user.contains('@') {
+        return Ok(user);
+    }
+    let why = if account.is_empty() {
+        match client.call_json("user", "Read", &json!({ "email": user })).await {
+            Ok(found) => return Ok(found["account"]["id"].as_str().unwrap_or(&user).into()),
+            Err(client::Error::Answered(error)) if error.code == 404 => "no user has the address".into(),
+            Err(client::Error::Answered(error)) => format!("the address cannot be looked up ({})", error.detail),
+            Err(error) => return Err(error.into()),
+        }
+    } else {
+        "an address cannot be looked up with --account".to_string()
+    };
+    output::remark(&format!("--user: {why}, so it is taken as an id"));
+    Ok(user)
 }
 
 async fn follow(

@@ -92,7 +92,12 @@ pub fn function(api: &Writer, entry: &mut Entry) -> Result<()> {
     if let Some(version) = entry.version {
         return switch(api, entry, version);
     }
-    entry.url = run(api, entry.kind, &entry.name[0], &request(entry), entry.upload.as_deref())?.url;
+    let mut request = request(entry);
+    // A cluster that knows editions also knows this field.
+    if request.edition.is_given() {
+        request.file.set(entry.file.clone());
+    }
+    entry.url = run(api, entry.kind, &entry.name[0], &request, entry.upload.as_deref())?.url;
     Ok(())
 }
 

@@ -168,6 +168,7 @@ impl Kind {
                 "region",
                 "env_vars",
                 "public",
+                "file",
             ]),
             Kind::Actor => of_code(&["class", "source", "runtime", "open", "env_vars"]),
             Kind::Workflow => of_code(&["name", "source", "runtime", "env_vars"]),

@@ -115,6 +115,8 @@ pub struct Entry {
     pub spec: Spec,
     /// Code or an archive that is uploaded in pieces.
     pub upload: Option<Vec<u8>>,
+    /// The path of its script. It is not part of `spec`, so that moving the file deploys nothing.
+    pub file: String,
     /// The entry in the form in which the account would return it, as found by the rehearsal (a trial push in memory).
     pub canonical: Spec,
     pub live: Option<Live>,
@@ -125,6 +127,8 @@ pub struct Entry {
     /// The domains that this push removes from apps, each with the name of its app.
     pub released: BTreeMap<String, String>,
     pub warnings: Vec<String>,
+    /// The warnings that the account's entry gets too. Only a dry run repeats them.
+    pub old_warnings: Vec<String>,
     /// The unique indexes that the service refused at once, which are therefore not among the failures of `live`.
     pub failures: Vec<String>,
     /// The address at which the entry is served.
@@ -143,12 +147,14 @@ impl Entry {
             name,
             spec,
             upload: None,
+            file: String::new(),
             canonical: Spec::None,
             live: None,
             note: Note::default(),
             kept: vec![],
             released: BTreeMap::new(),
             warnings: vec![],
+            old_warnings: vec![],
             failures: vec![],
             url: String::new(),
             is_temporary: false,

@@ -120,6 +120,11 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
         return Ok(());
     }
     step.action = Action::Update;
+    if matches!(entry.spec, Spec::Database(_)) && !entry.warnings.is_empty() {
+        let old = Entry::new(kind, entry.name.clone(), entry.old().clone());
+        let tried = planner.checker.another(&[]).try_entry(&old, &planner.plan.secrets);
+        entry.old_warnings = tried.map(|tried| tried.warnings).unwrap_or_default();
+    }
     step.is_renewal |= entry.has_same_script();
     entry.warnings.extend(shared);
     kinds::check_update(planner, entry)

@@ -27,7 +27,7 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
         (Spec::Domains(new), _) => entry.kept = domains(new, entry.old().domains(), options)?,
         (Spec::FileRules(new), _) => file_rules(new, entry, planner)?,
         (Spec::Code(code), Content::Script(script)) => {
-            code.file.unset();
+            entry.file = code.file.unset().cloned();
             code.runtime.set(script.runtime.clone());
             code.source = script.source.clone().map(Field::from).unwrap_or_default();
             entry.upload.clone_from(&script.upload);

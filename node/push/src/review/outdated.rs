@@ -68,7 +68,7 @@ fn warn_of_old_names(report: &Report, steps: &[Step], table: &str, [old, new]: [
     for name in old.renamed.keys().filter(|name| new.names(name).len() == 1) {
         let code = steps.iter().filter(|step| step.entry.kind.has_script());
         let users = code.filter(|step| matches!(step.action, Action::Create | Action::Update | Action::Leave));
-        for Step { entry, .. } in users.filter(|step| may_use(&step.entry, name)) {
+        for Step { entry, .. } in users.filter(|step| waiting::may_use_field(&step.entry, name)) {
             report.warn(&format!(
                 "{} may still use `{name}`, which the records of {table} no longer have",
                 dotted(&entry.path)

@@ -110,10 +110,36 @@ pub fn may_use(code: &Entry, name: &str) -> bool {
     !["js", "ts"].contains(&runtime.as_str()) || source.is_empty() || has_word(source, name)
 }
 
+/// Works like [`may_use`], but ignores the fields of requests, as in `commons.email.send({ subject: … })`.
+pub fn may_use_field(code: &Entry, name: &str) -> bool {
+    let source = &code.spec.code().source;
+    let found = positions(source, name);
+    if found.is_empty() { may_use(code, name) } else { !found.iter().all(|at| is_at_key_of_request(&source[..*at])) }
+}
+
+/// Returns whether the code `before` ends where a top-level key of a request to a service begins.
+fn is_at_key_of_request(before: &str) -> bool {
+    if !before.trim_end().ends_with(['{', ',']) {
+        return false;
+    }
+    let mut depth = 0;
+    let is_unclosed = |letter: char| {
+        depth += i32::from(")]}".contains(letter)) - i32::from("([{".contains(letter));
+        depth < 0
+    };
+    let callee = before.rfind(is_unclosed).and_then(|at| before[..=at].strip_suffix("({"));
+    callee.and_then(|code| code.split_whitespace().next_back()).is_some_and(|callee| callee.starts_with("commons."))
+}
+
 fn has_word(source: &str, name: &str) -> bool {
+    !positions(source, name).is_empty()
+}
+
+/// Returns where a name appears as a whole word.
+fn positions(source: &str, name: &str) -> Vec<usize> {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
     let is_word = |at: usize| !source[..at].ends_with(is_letter) && !source[at + name.len()..].starts_with(is_letter);
-    source.match_indices(name).any(|(at, _)| is_word(at))
+    source.match_indices(name).map(|(at, _)| at).filter(|at| is_word(*at)).collect()
 }
 
 #[cfg(test)]

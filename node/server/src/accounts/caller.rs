@@ -25,7 +25,14 @@ pub(super) const ROOT: &str = "root";
 
 /// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof, Option<IpAddr>, Route, Option<Arc<Sender>>, Option<EarlyShare>);
+pub struct Caller(pub(super) Proof, Client, Route, Option<Arc<Sender>>, Option<EarlyShare>);
+
+/// Where a call comes from. It grants nothing.
+#[derive(Clone, Copy, Default)]
+struct Client {
+    address: Option<IpAddr>,
+    tool: Option<&'static str>,
+}
 
 /// The share that [`Caller::admit_early`] has taken for the caller's next call.
 type EarlyShare = Arc<Mutex<Option<Share>>>;
@@ -73,11 +80,21 @@ pub(super) struct Guest {
 
 impl Caller {
     pub(super) fn new(proof: Proof) -> Caller {
-        Caller(proof, None, Route::default(), None, None)
+        Caller(proof, Client::default(), Route::default(), None, None)
     }
 
     pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
-        Caller(self.0, address, self.2, self.3, self.4)
+        Caller(self.0, Client { address, ..self.1 }, self.2, self.3, self.4)
+    }
+
+    /// Names the tool that makes the calls for its own work. End users cannot hide their calls that way.
+    pub(crate) fn with_tool(mut self, tool: Option<&'static str>) -> Caller {
+        self.1.tool = tool.filter(|_| !self.is_end_user());
+        self
+    }
+
+    pub(crate) fn tool(&self) -> Option<&'static str> {
+        self.1.tool
     }
 
     /// Returns the same caller, with the same quotas, for a call that takes `route`.
@@ -101,7 +118,7 @@ impl Caller {
 
     /// Returns the client's address, for logs and the audit log. It grants nothing.
     pub(crate) fn address(&self) -> Option<IpAddr> {
-        self.1
+        self.1.address
     }
 
     /// Returns the account whose rows the caller's calls read and write.
@@ -279,7 +296,12 @@ impl Caller {
         if let Proof::EndUser { user, guest, .. } = &self.0
             && (guest.is_none() || call.endpoint.has(Property::SignsIn) && !call.endpoint.reads)
         {
-            open = Some(user.limits.admit(&tenant.name, (&user.user().id, self.1), &call.endpoint, Instant::now())?);
+            open = Some(user.limits.admit(
+                &tenant.name,
+                (&user.user().id, self.address()),
+                &call.endpoint,
+                Instant::now(),
+            )?);
         }
         if let Some(session) = self.session() {
             session.confirm(tenant).await?;

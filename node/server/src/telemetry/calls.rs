@@ -5,7 +5,7 @@
 
 use super::api::EndpointLoad;
 use super::metrics::seconds;
-use super::recent::current_minute;
+use super::recent::{current_minute, is_routine_of_tool};
 use super::refusal;
 use super::trace_states::TraceStates;
 use super::{Labels, Settings};
@@ -190,6 +190,9 @@ impl Calls {
         record.endpoint = name.1;
         record.runs_package = endpoint.has(Property::RunsPackage);
         record.set(Field::Token, token);
+        if let Some(tool) = caller.tool().filter(|_| !runs_code(endpoint)) {
+            record.set(Field::Tool, tool);
+        }
         record.set(Field::User, user.as_ref().map_or("", |user| user.id.as_str()));
         if let Some(installed) = caller.route().target() {
             record.set(Field::Installation, &installed.name);
@@ -226,7 +229,8 @@ impl Calls {
         let name = (record.service, record.endpoint);
         let is_part_of_visit = account == sdk::public::ANYBODY || endpoint.has(Property::PartOfVisit) && rank.is_none();
         if !is_own(name) && name.0 != accounts::SERVICE && !is_part_of_visit {
-            let minute = (record.is_root && !endpoint.has(Property::LongPoll)).then(current_minute);
+            let is_counted = record.is_root && !endpoint.has(Property::LongPoll) && !is_routine_of_tool(&record);
+            let minute = is_counted.then(current_minute);
             self.tracer.requests.push(account, record, rank, minute);
         }
     }
@@ -415,6 +419,11 @@ impl Drop for Observed {
         };
         calls.remember(&self.account, &self.endpoint, self.record.take(), rank);
     }
+}
+
+fn runs_code(endpoint: &Endpoint) -> bool {
+    let all = [Property::RunsFunction, Property::RunsPackage, Property::RunsActor, Property::RunsWorkflow];
+    all.into_iter().any(|property| endpoint.has(property))
 }
 
 fn name_of(endpoint: &Endpoint) -> Name {

@@ -31,6 +31,11 @@ pub(super) fn current_minute() -> i64 {
     SystemEnv.wall_ns() / MINUTE_NS
 }
 
+/// Returns whether a call is ordinary work of the CLI or the console, which often ask for what does not exist.
+pub(super) fn is_routine_of_tool(record: &Record) -> bool {
+    record.code < 500 && !record.get(Field::Tool).is_empty()
+}
+
 /// Tells the other nodes which traces to keep, and drops old ones, in an endless loop.
 pub(super) async fn maintain(router: Router, status: Arc<NodeStatus>) {
     let (tracer, mut pace, mut expiry) = (router.tracer(), interval(ANNOUNCED_EVERY), interval(EXPIRED_EVERY));
@@ -122,6 +127,7 @@ impl Observer {
         let wanted = |record: &Record, has_failed: &dyn Fn() -> bool| {
             (record.is_root || record.kind == Kind::Call && !asked.requests)
                 && record.took >= shortest
+                && !(asked.hide_tools && is_routine_of_tool(record) && !has_failed())
                 && (asked.code == 0 || asked.code == i32::from(record.code))
                 && (asked.service.is_empty()
                     || asked.service == record.service_name()

@@ -91,6 +91,9 @@ api_types! {
         /// How often it may be called, such as `5/h per address`, `20/h per user` or `200/d`.
         #[schemars(transform = LIMITS.on())]
         pub limit: Vec<String>,
+        /// The name of the script in logged stack traces, such as `functions/server.ts`.
+        #[schemars(transform = FILE.on())]
+        pub file: String,
     }
 
     /// The new function.
@@ -168,6 +171,9 @@ api_types! {
         /// The new rate limits. An empty list removes them.
         #[schemars(transform = LIMITS.on())]
         pub limit: Option<Vec<String>>,
+        /// The name of the script in logged stack traces, such as `functions/server.ts`.
+        #[schemars(transform = FILE.on())]
+        pub file: String,
     }
 
     /// The new version is stored.

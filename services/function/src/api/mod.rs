@@ -17,7 +17,7 @@ use service_support_guest::gateway::Context;
 use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
 use service_support_guest::limit::LIMITS;
 use service_support_guest::logs::{LogLines, NUMBER};
-use service_support_guest::settings::{EDITION, ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
+use service_support_guest::settings::{EDITION, ENV, FILE, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::Format;
 use wire::limits::Bound;

@@ -50,6 +50,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .end_users(req.end_users)
         .limit(req.limit)
         .respond_early(req.respond_early);
+    settings.set_file(cx, req.file);
     settings.set_edition(cx, req.edition, &req.release)?;
     let private = req.private || !req.public && is_private_by_default(&settings, &req.schedule, &req.topic);
     let change = StoreRequest {
@@ -84,6 +85,10 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     settings.end_users = req.end_users.unwrap_or(settings.end_users);
     settings.respond_early = req.respond_early.unwrap_or(settings.respond_early);
     settings.limit = req.limit.unwrap_or(settings.limit);
+    // New code does not inherit the name of the old.
+    if !req.file.is_empty() || !req.source.is_empty() || !req.upload.is_empty() {
+        settings.set_file(&cx, req.file);
+    }
     settings.set_edition(&cx, req.edition, &req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {

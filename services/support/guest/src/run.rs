@@ -103,6 +103,7 @@ impl<'code> Guest<'code> {
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
         }
+        logs::name_script(&mut logged, &self.settings.file);
         if !logged.is_empty() && effects.announcement.make().await.is_err() {
             logged.clear();
         }

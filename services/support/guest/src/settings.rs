@@ -48,6 +48,9 @@ pub const EDITION: Bound = Bound::range(0, 9999);
 /// The length limit of a release.
 #[doc(hidden)]
 pub const RELEASE: Bound = Bound::bytes(0, sdk::screen::RELEASE_BYTES_MAX);
+/// The length limit of a script's name.
+#[doc(hidden)]
+pub const FILE: Bound = Bound::bytes(0, 1024);
 
 api_types! {
     /// How one version of a guest runs.
@@ -84,6 +87,9 @@ api_types! {
         /// The rate limits. They need format 7.
         #[schemars(transform = LIMITS.on())]
         pub limit: Vec<String>,
+        /// The name of the script in logged stack traces. It needs format 7.
+        #[schemars(transform = FILE.on())]
+        pub file: String,
     }
 }
 
@@ -142,6 +148,15 @@ impl Settings {
     pub fn check_rate_limits(&self, cx: &Cx) -> Result<()> {
         limits::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))?;
         if self.limit.is_empty() { Ok(()) } else { limits::check_format(|format| cx.is_active(format)) }
+    }
+
+    /// Names the script. The name is dropped while some node could not read it.
+    #[doc(hidden)]
+    pub fn set_file(&mut self, cx: &Cx, file: String) {
+        // Gate: the names of scripts.
+        if cx.is_active(sdk::Format::V7) {
+            self.file = file;
+        }
     }
 
     /// Applies an update. An empty value removes a variable, and an empty list leaves the scopes as they are.

@@ -8,6 +8,7 @@ mod declared_triggers;
 mod editions;
 mod environments;
 mod migrations;
+mod noise;
 mod releases;
 mod rollbacks;
 mod round_trip;

@@ -43,6 +43,8 @@ wire::api_types! {
         pub since: Option<Time>,
         /// Whether to also return the counts of the last hour.
         pub minutes: bool,
+        /// Whether to leave out what the CLI and the console call for their own work, unless it has caused a failure.
+        pub hide_tools: bool,
     }
 
     /// The calls that the nodes still have in memory.
@@ -96,7 +98,7 @@ wire::api_types! {
         pub caused_failure: bool,
     }
 
-    /// All of an account's requests that ended in one minute.
+    /// An account's requests that ended in one minute, apart from the CLI's and the console's own work.
     pub struct CallMinute {
         /// The start of the minute.
         pub at: Time,

@@ -43,7 +43,8 @@ pub async fn enter_from(
     if caller.is_keyless() {
         refuse_foreign(parts, kind)?;
     }
-    Ok(caller.with_address(client))
+    let tool = parts.headers.contains_key("commons-tool").then_some("console");
+    Ok(caller.with_address(client).with_tool(tool))
 }
 
 /// Returns the address of the client, which may be behind trusted proxies.

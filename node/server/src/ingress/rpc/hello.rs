@@ -84,7 +84,7 @@ async fn admit(hello: &Hello, origin: Origin, ingress: &IngressState) -> Result<
                 format!("this node belongs to cluster {}, not {wanted}: check the address", ingress.identity.cluster);
             Err(OTHER_CLUSTER.refuse(detail).at("v1"))
         }
-        _ => Ok(caller),
+        _ => Ok(caller.with_tool(hello.agent.starts_with("commons-tool/").then_some("cli"))),
     }
 }
 
