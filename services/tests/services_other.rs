@@ -100,8 +100,6 @@ mod sunnah;
 mod support_common;
 #[path = "../support/data/tests/data.rs"]
 mod support_data;
-#[path = "../support/limits/tests/limits.rs"]
-mod support_limits;
 #[path = "../support/markets/tests/markets.rs"]
 mod support_markets;
 #[path = "../support/network/tests/network/main.rs"]

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 
 const [binary, folder, ...urls] = process.argv.slice(2);
@@ -31,6 +32,8 @@ limit = "1/h per address"
 folder = "site"
 limit = "2/h per user"
 
+[services.desk-prices]
+
 [api]
 name = "desk-api"
 main = "api.js"
@@ -46,6 +49,7 @@ const HANDLER = "export default { fetch: (request) => new Response(crypto.random
 const FILES = {
   "commons.toml": PROJECT,
   "handler.js": HANDLER,
+  "services/desk-prices/commons.toml": 'name = "prices"\nservice.workers = true\nendpoints.Quote.limit = "2/h"',
   "site/app.toml": 'module = "main.js"\nstatic = "public"',
   "site/main.js": HANDLER,
   "site/public/a.txt": "static",
@@ -149,6 +153,16 @@ async function endpoints() {
   await assert.rejects(patient.service("desk-api").ask({}), (error) => error.reason === "limit_reached" && error.retryAfterMs > 1_800_000);
 }
 
+async function workers() {
+  const stop = new AbortController();
+  const serving = new Commons({ url: urls[0], ...owner }).serve("desk-prices", { Quote: () => ({}) }, { signal: stop.signal });
+  while ((await call("/v1/package/Workers", owner, { name: "desk-prices" })).workers.length === 0) await setTimeout(50);
+  await expect([200, 200, 200], "/v1/desk-prices/Quote", { ...owner, key: "a" }, {});
+  await expect([200, 429], "/v1/desk-prices/Quote", owner, {});
+  stop.abort();
+  await serving;
+}
+
 async function tables() {
   const table = "desk/tickets";
   /** @type {(op: string, ids: string) => object} */
@@ -196,4 +210,4 @@ const visitor = { token: (await call("/v1/account/CreatePublishableToken", owner
 /** @type {(name: string) => Promise<Caller>} */
 const signUp = async (name) => ({ token: (await call("/v1/user/SignUp", visitor, { email: `${name}@example.com`, password: "correct horse battery" })).access_token });
 const [ann, bob] = [await signUp("ann"), await signUp("bob")];
-for (const part of [functionsAndApps, endpoints, tables, releases]) await part();
+for (const part of [functionsAndApps, endpoints, workers, tables, releases]) await part();

@@ -3,6 +3,7 @@
 mod end_users;
 mod groups;
 mod large_replies;
+mod rates;
 mod retries;
 mod triggers;
 

@@ -40,6 +40,8 @@ mod observed;
 mod outbound;
 mod outdated;
 #[doc(hidden)]
+pub mod rates;
+#[doc(hidden)]
 pub mod reader;
 pub mod reasons;
 mod released_text;

@@ -1,14 +1,14 @@
 //! Applies the rate limits of an endpoint, a function or an app.
 
-pub use service_support_limits::{Client, LIMIT_REACHED, LIMITS, Usage, check, network};
+pub use crate::rates::{Client, LIMIT_REACHED, LIMITS, Usage, check, network};
 
 use crate::attempts::GuestService;
 use crate::effects::Effects;
 use crate::http::{ADDRESS_HEADER, HttpRequest};
 use crate::journal::entry::digest;
+use crate::rates::{self, LimitedService};
 use crate::visitors;
 use sdk::{Bytes, Cx, Result, Service};
-use service_support_limits::{self as limits, LimitedService};
 use std::marker::PhantomData;
 
 #[derive(Clone, Default)]
@@ -20,7 +20,7 @@ impl<S: GuestService> LimitedService for Limited<S> {
 
 /// Adds the counts and their command to a service.
 pub fn declare<S: GuestService>(service: Service) -> Service {
-    limits::declare::<Limited<S>>(service)
+    rates::declare::<Limited<S>>(service)
 }
 
 /// Returns the sender of a request to a public URL, from the headers that only the node can set.
@@ -36,5 +36,5 @@ pub async fn count<S: GuestService>(cx: &Cx, attempt: &Effects, mut usage: Usage
         // Another request under the id of a failed one is no retry. It could be another guess of a password.
         usage.call = Bytes(digest(&(&store.invocation, &attempt.caller.fingerprint)).to_vec());
     }
-    limits::count::<Limited<S>>(cx, usage).await
+    rates::count::<Limited<S>>(cx, usage).await
 }

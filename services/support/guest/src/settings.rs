@@ -5,10 +5,10 @@ pub use crate::built_in::SECRET_SCOPE;
 use crate::engine::{Language, Limits};
 use crate::gateway::Context;
 use crate::http::BODY_BYTES_MAX;
+use crate::rates::{self, LIMITS};
 use crate::reasons::BAD_ENV;
 use crate::resources::gateway;
 use sdk::{Cx, Result};
-use service_support_limits::{self as limits, LIMITS};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::api_types;
@@ -146,8 +146,8 @@ impl Settings {
     /// Refuses rate limits that are not valid, or that some node would not enforce.
     #[doc(hidden)]
     pub fn check_rate_limits(&self, cx: &Cx) -> Result<()> {
-        limits::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))?;
-        if self.limit.is_empty() { Ok(()) } else { limits::check_format(|format| cx.is_active(format)) }
+        rates::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))?;
+        if self.limit.is_empty() { Ok(()) } else { rates::check_format(|format| cx.is_active(format)) }
     }
 
     /// Names the script. The name is dropped while some node could not read it.

@@ -122,7 +122,7 @@ const TRANSACT_ERRORS: &[Reason] = &[
     RESTORING,
     MIGRATING,
     FULL,
-    service_support_limits::LIMIT_REACHED,
+    service_support_guest::rates::LIMIT_REACHED,
     TRANSACTION_TOO_LARGE,
     LOOKUP_TOO_LARGE,
 ];
@@ -146,7 +146,7 @@ pub fn register(service: Service) -> Service {
         .row(&tombstones::REPLACED)
         .row(&user_tables::IDS_ARE_USERS)
         .table(&imports::IMPORTED)
-        .table(&service_support_limits::COUNTS)
+        .table(&service_support_guest::rates::COUNTS)
         .row(&migrations::RECORDED)
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)

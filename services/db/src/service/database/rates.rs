@@ -7,7 +7,7 @@ use super::schema_syntax::bad;
 use crate::api::inner::Reader;
 use sdk::prelude::*;
 use serde_json::Value;
-use service_support_limits::{self as limits, Client, Usage};
+use service_support_guest::rates::{self as limits, Client, Usage};
 use std::collections::BTreeMap;
 
 #[derive(Default, Deserialize)]

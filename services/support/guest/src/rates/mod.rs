@@ -1,4 +1,4 @@
-//! The rate limits that users declare, such as `20/h per user`.
+//! The rate limits that users declare, such as `20/h per user`. Guests and the tables of `db` share them.
 //!
 //! A *subject* is what has limits, such as one function. All its counts are rows of one entity, so they hold across the
 //! cluster, and a [`Usage`] is counted against all limits or against none. A period begins with its first usage, and

@@ -1,7 +1,7 @@
 //! The internal command with which a handler counts a usage.
 
-use crate::counts::{COUNTS, Usage, spend};
-use crate::syntax::Limit;
+use super::counts::{COUNTS, Usage, spend};
+use super::syntax::Limit;
 use sdk::prelude::*;
 use sdk::{Format, Key, Request};
 use std::marker::PhantomData;

@@ -2,7 +2,7 @@
 
 use sdk::prelude::*;
 use sdk::{Format, Sandbox};
-use service_support_limits::{Client, LIMIT_REACHED, LimitedService, Usage, check, check_format, count, declare};
+use service_support_guest::rates::{Client, LIMIT_REACHED, LimitedService, Usage, check, check_format, count, declare};
 use std::time::Duration;
 
 #[derive(Clone, Default)]

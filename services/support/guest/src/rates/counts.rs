@@ -1,9 +1,9 @@
 //! The stored counts, and the decision whether a usage fits its limits.
 
-use crate::syntax::{LIMITS, Limit, Per};
+use super::syntax::{LIMITS, Limit, Per};
+use core::net::{IpAddr, Ipv6Addr};
 use sdk::EndUser;
 use sdk::prelude::*;
-use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 use wire::Outcome;
 use wire::endpoint::encode;
@@ -58,7 +58,7 @@ impl Usage {
     }
 
     /// Names the count that this usage adds to, or returns `None` if such a limit does not apply to it.
-    pub(crate) fn counter(&self, per: Per) -> Option<String> {
+    pub(super) fn counter(&self, per: Per) -> Option<String> {
         let address = |client: &Client| client.ip.parse().map(|ip| network(ip).to_string()).unwrap_or_default();
         match (per, &self.client) {
             (Per::Total, _) => Some("total".into()),
