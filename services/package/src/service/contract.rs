@@ -58,6 +58,7 @@ pub struct Compiled {
     pub stream: bool,
     request_schema: Value,
     request: Validator,
+    pub response_schema: Value,
     response: Validator,
     errors: BTreeMap<String, u16>,
 }
@@ -69,6 +70,7 @@ impl Compiled {
         let declared: Declaration = serde_json::from_str(text).map_err(|why| bad(why.to_string()))?;
         let comparable = comparable(&declared);
         let request_schema = Value::Object(declared.request.0);
+        let response_schema = Value::Object(declared.response.0);
         Ok(Compiled {
             comparable,
             reads: declared.reads,
@@ -77,8 +79,9 @@ impl Compiled {
             visitors: declared.visitors,
             stream: declared.stream,
             request: Validator::new(&request_schema).map_err(bad)?,
-            response: Validator::new(&Value::Object(declared.response.0)).map_err(bad)?,
+            response: Validator::new(&response_schema).map_err(bad)?,
             request_schema,
+            response_schema,
             errors: declared.errors,
         })
     }

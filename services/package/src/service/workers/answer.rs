@@ -2,8 +2,9 @@
 
 use crate::api::*;
 use crate::service::contract::Compiled;
+use crate::service::nulls;
 use sdk::prelude::*;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use service_support_guest::http::HttpResponse;
 use service_support_guest::reasons::FAILED;
 
@@ -16,11 +17,11 @@ const CRASH_CHARS_MAX: usize = 4000;
 pub fn check(declared: &Compiled, answer: ReplyRequest) -> Result<Result<HttpResponse>> {
     let ReplyRequest { response, error, crash, .. } = answer;
     match (error, crash.is_empty()) {
-        (None, true) => {
-            let text = serde_json::to_string(&response.0).expect("a map with text keys can be printed");
-            declared.check_reply(Value::Object(response.0))?;
-            Ok(Ok(HttpResponse::default().status(200).body(Bytes(wire::exact::print(text).into_bytes()))))
-        }
+        // Typed languages write null for an optional field that has no value.
+        (None, true) => match nulls::without_refused(&declared.response_schema, &response.0) {
+            Some(without_nulls) => checked(declared, response.0).or_else(|_| checked(declared, without_nulls)).map(Ok),
+            None => checked(declared, response.0).map(Ok),
+        },
         // The node cannot see whether a handler has written before it refused.
         (Some(refusal), true) if response.0.is_empty() => {
             declared.refused(&as_of_script(refusal), !declared.reads).map(Ok)
@@ -30,6 +31,12 @@ pub fn check(declared: &Compiled, answer: ReplyRequest) -> Result<Result<HttpRes
         }
         _ => Err(FAILED.because("an answer may have only one of response, error and crash")),
     }
+}
+
+fn checked(declared: &Compiled, reply: Map<String, Value>) -> Result<HttpResponse> {
+    let text = serde_json::to_string(&reply).expect("a map with text keys can be printed");
+    declared.check_reply(Value::Object(reply))?;
+    Ok(HttpResponse::default().status(200).body(Bytes(wire::exact::print(text).into_bytes())))
 }
 
 /// Gives a refusal the form in which the engine reports that of a script.

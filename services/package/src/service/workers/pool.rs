@@ -67,6 +67,7 @@ struct Connected {
 
 struct Unanswered {
     declared: Arc<Compiled>,
+    deadline: Time,
     overdue_at: Time,
     result: oneshot::Sender<Result<HttpResponse>>,
 }
@@ -190,6 +191,11 @@ impl Pool {
         let Some(Some(call)) = found else {
             return Ok(ReplyResponse { accepted: found.is_some() && ticket.call == NO_CALL && request.drain });
         };
+        // A worker that ends its handler at the deadline reports a crash, which may overtake the call's own timer.
+        if call.deadline <= self.node.now() {
+            let _ = call.result.send(Err(too_late()));
+            return Ok(ReplyResponse { accepted: false });
+        }
         match answer::check(&call.declared, request) {
             Ok(result) => Ok(ReplyResponse { accepted: call.result.send(result).is_ok() }),
             Err(mistake) => {
@@ -253,7 +259,8 @@ impl Slot {
         work: &mut Work,
     ) -> Option<impl Future<Output = Result<HttpResponse>> + use<'a>> {
         let time = Duration::from_millis(work.item.time_ms.into());
-        let overdue_at = self.pool.node.now().plus(time.max(OVERDUE_AFTER_MIN));
+        let now = self.pool.node.now();
+        let (deadline, overdue_at) = (now.plus(time), now.plus(time.max(OVERDUE_AFTER_MIN)));
         let mut state = self.pool.lock();
         state.last_call += 1;
         let ticket = Ticket { node: self.pool.node.node(), worker: self.worker?, call: state.last_call };
@@ -262,17 +269,14 @@ impl Slot {
         worker.reserved -= 1;
         worker.last_call = ticket.call;
         let (result, answered) = oneshot::channel();
-        worker.calls.insert(ticket.call, Unanswered { declared: work.declared.clone(), overdue_at, result });
+        worker.calls.insert(ticket.call, Unanswered { declared: work.declared.clone(), deadline, overdue_at, result });
         // The receiver is dropped only after its worker has left the pool.
         let _ = worker.items.unbounded_send(std::mem::take(&mut work.item).ticket(ticket.print(&worker.request.name)));
         Some(async move {
             match within(cx, time, answered).await {
                 Some(Ok(result)) => result,
                 Some(Err(oneshot::Canceled)) => Err(lost("the worker disconnected before it answered")),
-                None => {
-                    let detail = format!("the worker has not answered within {} ms", time.as_millis());
-                    Err(TIME_LIMIT.because(detail).with_outcome(Outcome::Unknown))
-                }
+                None => Err(too_late()),
             }
         })
     }
@@ -284,6 +288,10 @@ impl Drop for Slot {
             self.pool.update(id, |worker, _| worker.reserved -= 1);
         }
     }
+}
+
+fn too_late() -> Error {
+    TIME_LIMIT.because("the worker has not answered in time").with_outcome(Outcome::Unknown)
 }
 
 /// Returns the error for a call that a worker may have begun. Clients retry it.
