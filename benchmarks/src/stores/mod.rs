@@ -14,6 +14,7 @@ mod pipeline;
 mod postgres;
 pub mod records;
 mod redis;
+mod redis_protocol;
 mod restate;
 mod rpc;
 mod served;

@@ -1,7 +1,7 @@
 //! A Redis client whose workers all share one connection, as the workers of the Commons client do. It sends all commands
 //! that are ready in one write, and Redis answers them in order.
 
-use super::redis::{bulk, encode, line, stored, value};
+use super::redis_protocol::{bulk, encode, line, stored, value};
 use crate::load::Writer;
 use anyhow::{Context, Result, ensure};
 use std::collections::VecDeque;

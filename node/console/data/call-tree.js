@@ -23,10 +23,10 @@ const tone = (code) => (code < 400 ? "good" : code < 500 ? "warn" : "bad");
 export const status = ({ code, reason }) => [badge(code, tone(code)), reason && [" ", h("code", reason)]];
 /** @param {string} target Such as `function:hello`. */
 export const targetName = (target) => target.replace(":", " ");
-/** @param {Row} span */
 /** Returns the service and the name of a target's code, without the endpoint that it has served. @param {string} target */
 const codeOf = (target) => target.split("/")[0].split(":");
 
+/** @param {Row} span */
 function nameOf({ kind, name, method, path, target }) {
   if (path) return `${method} ${path}`;
   if (kind === "message") return `${target.replace("actor:", "")}.${name}`;
