@@ -32,8 +32,8 @@ async fn a_used_up_allowance_shows_in_the_request_log_and_the_doctor() -> Result
     // One of these may be the first request of a new hour.
     assert!([reset().await?, reset().await?].contains(&"too_many_mails".to_string()));
 
-    let text = || reason(&owner, "sms/Send", json!({"from": "Shop", "to": "+447700900123", "message": "Hello"}));
-    assert_eq!(text().await?, "allowance_used");
+    let text = |to: &str| reason(&owner, "sms/Send", json!({"from": "Shop", "to": to, "message": "Hello"}));
+    assert_eq!(text("+447700900123").await?, "allowance_used");
     let reports = async |expected: [bool; 2]| {
         until("the doctor's report", Duration::from_secs(90), || async {
             let report = call(&operator, "_/Doctor", json!({})).await?.to_string();
@@ -44,6 +44,6 @@ async fn a_used_up_allowance_shows_in_the_request_log_and_the_doctor() -> Result
     };
     reports([true, true]).await?;
     set("sms.per_day", "10").await?;
-    assert_eq!(text().await?, "");
+    assert_eq!(text("+447700900124").await?, "");
     reports([true, false]).await
 }
