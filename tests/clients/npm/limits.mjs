@@ -126,9 +126,9 @@ async function functionsAndApps() {
 
   await expect([403, 403, 403, 403, 429], "/fn/guess/fail", { key: crypto.randomUUID() }, {});
   await expect([200, 200, 200, 200, 200], "/fn/guess", { ip: 2, key: crypto.randomUUID() }, {});
-  for (const caller of [{}, { ip: 2 }, ann]) await expect([200, 200, 429], "/app/site/api", caller);
-  await expect([429], "/app/site/api", { ...ann, ip: 3 });
-  await expect([200], "/app/site/a.txt", {});
+  for (const caller of [{}, { ip: 2 }, ann]) await expect([200, 200, 429], "/apps/site/api", caller);
+  await expect([429], "/apps/site/api", { ...ann, ip: 3 });
+  await expect([200], "/apps/site/a.txt", {});
 }
 
 async function endpoints() {
@@ -188,7 +188,7 @@ async function releases() {
   /** @type {(status: number, key: string) => Promise<unknown>} */
   const expectAll = (status, key) => Promise.all([
     expect([status], "/fn/contact", {}),
-    expect([status], "/app/site/api", {}),
+    expect([status], "/apps/site/api", {}),
     expect([status], "/v1/db/Create", { ...ann, key }, { table: "desk/tickets", record: { n: 1 } }),
   ]);
   await expectAll(429, "refused-at-first");

@@ -250,14 +250,14 @@ example!(answer_question_2, "answer", "Question", r#"{"query":"5 miles in km"}"#
         .query("5 miles in km".into())).await?;
 });
 
-example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[],"edition":0,"release":""}"#, |client| {
+example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[],"edition":0,"release":"","limit":[]}"#, |client| {
     let reply = client.call(app::RunRequest::default()
         .name("blog".into())
         .repo("github.com/example/blog".into())
         .branch("main".into())).await?;
 });
 
-example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[],"edition":0,"release":""}"#, |client| {
+example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[],"edition":0,"release":"","limit":null}"#, |client| {
     let reply = client.call(app::UpdateRequest::default()
         .name("blog".into())).await?;
 });
@@ -403,6 +403,13 @@ example!(cache_increment_1, "cache", "Increment", r#"{"key":"counter","value":2}
         key: "counter".into(),
         value: 2,
     }).await?;
+});
+
+example!(cache_increment_2, "cache", "Increment", r#"{"key":"counter","value":1,"ttl":60}"#, |client| {
+    let reply = client.call(cache::IncrementV2Request::default()
+        .key("counter".into())
+        .value(1)
+        .ttl(60)).await?;
 });
 
 example!(cache_decrement_1, "cache", "Decrement", r#"{"key":"counter","value":2}"#, |client| {
@@ -1646,7 +1653,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":"","public":false}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":"","public":false,"limit":[],"file":""}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1654,7 +1661,7 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":""}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":"","limit":null,"file":""}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())

@@ -20,7 +20,7 @@ async fn the_request_log_hides_the_push_and_names_users_and_files() -> Result<()
     };
     assert_eq!(cli("requests")?.out, "");
     assert_has(&cli("requests --all --limit 500")?.out, &["function.Deploy"]);
-    cli("cache get --key a")?;
+    cli("call cache Get --key a")?;
     assert_has(&cli("requests")?.out, &["cache.Get"]);
 
     let ann = project.call("user.SignUp", json!({"email": "ann@example.com", "password": "correct horse"})).await?;
