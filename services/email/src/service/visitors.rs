@@ -15,8 +15,8 @@ use std::time::Duration;
 const IPV6_PREFIX_BITS: u32 = 48;
 const REPLY_KEPT: Duration = Duration::from_secs(300);
 
-/// How many more requests each network may make in this hour. The key includes the limit, so that raising it helps at
-/// once.
+/// How many more requests each network may make in this hour, by its keyed digest. The key includes the limit, so that
+/// raising it helps at once.
 pub static SHARES: Table<(String, u64), u64> = Table::new("visitor_shares").expiring();
 
 /// Counts a request for sign-in mail from [`sdk::EndUser::ip`]. If it must be refused, this returns the milliseconds
@@ -46,7 +46,7 @@ pub fn count(tx: &mut Tx, req: CountVisitorRequest) -> Result<CountVisitorRespon
     tx.keep_reply_until(tx.now().plus(REPLY_KEPT));
     let (spent, ends) = Class::SignIn.allowance().spent(tx)?;
     let half = req.limit.saturating_sub(spent) / 2;
-    let key = (req.network, req.limit);
+    let key = (sdk::hex(&tx.keyed_digest(req.network.as_bytes())), req.limit);
     // A first request always passes, so that the last mail of the allowance can be sent too.
     let share = tx.get_at(&SHARES, &key)?.map_or(half.max(1), |share| share.min(half));
     if share == 0 {
