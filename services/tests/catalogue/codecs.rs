@@ -64,7 +64,13 @@ fn an_empty_request_has_its_zero_values_and_unknown_fields_are_ignored() {
         let shown = (endpoint.request_to_json)(&empty).unwrap();
         let schema = (endpoint.request)();
         for (name, value) in shown.as_object().expect("a request is an object") {
-            let want = zero(&schema, &schema["properties"][name]);
+            let mut want = zero(&schema, &schema["properties"][name]);
+            // `package` leaves these fields out while they are zero, so that its released JSON stays the same.
+            for place in ["", "/interface"].into_iter().filter(|_| endpoint.service == "package") {
+                if let Some(Value::Object(fields)) = want.pointer_mut(place) {
+                    fields.retain(|field, _| !["workers", "timeout", "project"].contains(&field.as_str()));
+                }
+            }
             assert_eq!(*value, want, "{}: an omitted {name} must have its zero value", endpoint.id());
         }
         request(&endpoint, shown);

@@ -114,7 +114,9 @@ api_types! {
         pub workers: Vec<Worker>,
     }
 
-    /// Counts the endpoints for which no worker is ready. The survey makes this call in the installation's account.
+    /// Counts the endpoints for which no worker is ready.
+    ///
+    /// The survey makes this call in the installation's account.
     pub struct CountUnservedRequest {
         /// The installation's endpoints.
         #[schemars(transform = ANY_ENDPOINTS.on())]
