@@ -27,6 +27,7 @@ pub use service::{MailProvider, service, with_mail};
 pub mod internals {
     pub use crate::api::internal::{AdmitRequest, ChallengeRequest, ClickRequest, InsertRequest};
     pub use crate::api::internal_oidc::InsertVerifiedRequest;
+    pub use crate::api::internal_policy::CountGuessRequest;
     pub use crate::api::internal_sign_in::InsertGuestRequest;
     pub use crate::service::*;
 }

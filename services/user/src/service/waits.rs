@@ -2,7 +2,7 @@
 //! unknown names too, because it would otherwise reveal which users exist.
 //!
 //! A stranger who keeps guessing can use up every attempt. The user's way past them is a new password, which suspends
-//! the waits until it has been used. No stranger can cancel the reset code that this needs: see `tokens`.
+//! the waits until it has been used. Wrong attempts do not cancel the reset code that this needs: see `tokens`.
 
 use super::policy::Policy;
 use crate::api::{internal_policy::CountGuessRequest, *};
@@ -12,6 +12,8 @@ use service_support_common::inner;
 use std::time::Duration;
 
 const SUSPENSION: Duration = Duration::from_secs(5 * 60);
+/// So many wrong passwords end a suspension, which would otherwise allow any number of guesses.
+const WRONG_WHILE_SUSPENDED_MAX: u32 = 100;
 
 /// The number of wrong passwords in a row.
 pub static WRONG: Row<Wrong> = Row::new("wrong_passwords").expiring();
@@ -34,7 +36,8 @@ pub fn wrong_credentials() -> Error {
 
 pub fn count(tx: &mut Tx, req: CountGuessRequest) -> Result<Done> {
     let mut wrong = tx.get_or_default(&WRONG)?;
-    if wrong.locked_until > tx.now() && tx.get(&SUSPENDED_WAITS)?.is_none() {
+    let is_suspended = wrong.codes < WRONG_WHILE_SUSPENDED_MAX && tx.get(&SUSPENDED_WAITS)?.is_some();
+    if wrong.locked_until > tx.now() && !is_suspended {
         let wait_ms = tx.now().until(wrong.locked_until).as_nanos().div_ceil(1_000_000) as u32;
         let detail = format!("too many failed logins: wait {} seconds, or reset the password", wait_ms.div_ceil(1000));
         return Err(TOO_MANY_LOGINS.because(detail).retry_after_ms(wait_ms));

@@ -103,3 +103,15 @@ fn a_stranger_who_keeps_guessing_cannot_stop_a_reset_or_the_sign_in_after_it() {
     guess();
     refused(login(&on, "joe", STRONG), TOO_MANY_LOGINS);
 }
+
+#[test]
+fn a_new_password_gives_a_stranger_at_most_a_hundred_guesses() {
+    let on = with_imported_joe();
+    let guess = || on.call(service_user::internals::CountGuessRequest::default().key(keys::of_id("1")));
+    guess().unwrap();
+    set_password(&on, STRONG).unwrap();
+    assert_eq!((0..200).filter(|_| guess().is_ok()).count(), 100);
+    refused(login(&on, "joe", STRONG), TOO_MANY_LOGINS);
+    reset(&on, &reset_code(&on), STRONG).unwrap();
+    login(&on, "joe", STRONG).unwrap();
+}
