@@ -34,8 +34,10 @@ pub fn verify(tx: &mut Tx, req: VerifyTotpRequest) -> Result<VerifyResponse> {
 
 pub fn confirm(tx: &mut Tx, req: ConfirmTotpRequest) -> Result<VerifyResponse> {
     users::need(tx)?;
+    // Sessions that are older than the option have no restriction yet, and must end too.
+    let is_first_required = !req.session.is_empty() && tx.get(&apps::APP)?.is_none();
     let verdict = check(tx, req.code)?;
-    if verdict.success && tx.scan(&RESTRICTED).first()?.is_some() {
+    if verdict.success && (is_first_required || tx.scan(&RESTRICTED).first()?.is_some()) {
         for (handle, _) in tx.scan(&SESSIONS).take(SESSIONS_MAX)? {
             if handle != req.session {
                 tx.delete_at(&SESSIONS, &handle)?;

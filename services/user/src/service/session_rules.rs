@@ -63,16 +63,18 @@ pub fn session_opened(tx: &mut Tx, req: SessionOpenedRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Takes an id that a caller has sent, and returns the first id of its session. A replaced id ends the session.
+/// Takes an id that a caller has sent, and returns the first id of its session. A replaced id ends the session,
+/// and the call continues as it does with any session that has ended.
 pub async fn present(cx: &Cx, id: &str) -> Result<String> {
     // Gate: the changing ids of sessions.
     if id.is_empty() || !cx.is_active(sdk::Format::V7) {
         return Ok(id.into());
     }
     let cx = unrepeated(cx);
-    let is_valid = inner::call(&cx, IsCurrentIdRequest { session_id: id.into() }).await?.accepted
-        || inner::call(&cx, AdoptIdRequest { session_id: id.into() }).await?.accepted;
-    if is_valid { Ok(session_ids::first(id).into()) } else { Err(sessions::ended()) }
+    if !inner::call(&cx, IsCurrentIdRequest { session_id: id.into() }).await?.accepted {
+        inner::call(&cx, AdoptIdRequest { session_id: id.into() }).await?;
+    }
+    Ok(session_ids::first(id).into())
 }
 
 /// Returns the length of a new session, unless it is the length with which commands open it.

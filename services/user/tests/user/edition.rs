@@ -166,3 +166,26 @@ fn only_the_session_that_sets_up_a_required_factor_survives_and_a_reset_keeps_th
     refused(sign_in(&on, STRONG), SECOND_FACTOR);
     assert!(!on.call(joe_signs_in(STRONG).code(app.recovery_codes[0].clone())).unwrap().needs_second_factor);
 }
+
+#[test]
+fn setting_up_a_required_factor_also_ends_sessions_that_are_older_than_the_option() {
+    let on = joe_under(edition_2027());
+    let [own, other] = [(); 2].map(|()| sign_in(&on, PASSWORD).unwrap());
+    let joe = authenticate(&on, &own.access_token).unwrap();
+    prove(&on, &joe);
+    enable(&on, edition_2027().guests(false).require_second_factor(true));
+    let code = app_code(&enroll(&on, &joe).unwrap().secret, 1);
+    read_session(&on, &other.session_id).unwrap();
+    assert!(on.call_as_user(&joe, VerifyTotpRequest { user_id: "1".into(), code }).unwrap().success);
+    refresh(&on, &own.session_id).unwrap();
+    refused(refresh(&on, &other.session_id), SESSION_ENDED);
+}
+
+#[test]
+fn a_replaced_id_ends_its_session_and_neither_stops_a_link_nor_stands_for_the_password() {
+    let on = joe_under(edition_2027());
+    let first = sign_in(&on, PASSWORD).unwrap().session_id;
+    let newest = (0..2).fold(first.clone(), |id, _| refresh(&on, &id).unwrap().session_id);
+    refused(follow_link(&on, &mailed_link(&on, JOE, ""), &first), PASSWORD_NEEDED);
+    refused(refresh(&on, &newest), SESSION_ENDED);
+}
