@@ -102,6 +102,10 @@ impl<'a> Planner<'a> {
         if gets_topic && new.policy().topics_need_scope {
             self.need(&["event:Publish"])?;
         }
+        if let Some(hook) = step.entry.spec.sign_in().before_sign_up.nonzero().filter(|_| step.is_change()) {
+            let (service, endpoint) = hook.split_once('.').unwrap_or(("function", "Call"));
+            self.need(&[&format!("{service}:{endpoint}")])?;
+        }
         if step.is_change() {
             self.need(&[&format!("{}:write", step.entry.kind.service()), "secret:Set"])
         } else {

@@ -141,3 +141,21 @@ fn the_scope_view_does_not_cover_a_service_without_properties() {
     own.table_properties = &[];
     assert!(scope::allow(&["*:view".into()], &own).is_err());
 }
+
+#[test]
+fn naming_a_sign_up_hook_needs_the_scope_to_call_it() {
+    let set = Endpoint::of::<services::user::SetSignInOptionsRequest>();
+    for (held, expected) in [
+        ("user", [true, false, false]),
+        ("user function:Call", [true, true, false]),
+        ("user shop-api:Check", [true, false, true]),
+        ("*", [true, true, true]),
+    ] {
+        let held = Vec::from_iter(words(held));
+        let allowed = ["", "check", "shop-api.Check"].map(|hook| {
+            let body = (set.request_from_json)(serde_json::json!({"options": {"before_sign_up": hook}})).unwrap();
+            scope::allow_request(&held, &set, &body).is_ok()
+        });
+        assert_eq!(allowed, expected, "{held:?}");
+    }
+}

@@ -97,8 +97,9 @@ pub fn allow_every_request(held: &[String], endpoint: &Endpoint) -> Result<(), E
     allow(held, endpoint)
 }
 
-/// Fails if only `view` allows the endpoint, and this request is not harmless.
+/// Fails if only `view` allows the endpoint, and this request is not harmless, or if it names a forbidden hook.
 pub fn allow_request(held: &[String], endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+    allow_sign_up_hook(held, endpoint, body)?;
     if !has_view(held) || allow(held, endpoint).is_err() || allow_every_request(held, endpoint).is_ok() {
         return Ok(());
     }
@@ -107,6 +108,19 @@ pub fn allow_request(held: &[String], endpoint: &Endpoint, body: &[u8]) -> Resul
         Some(field) => Err(lacks(&format!("{}:read, which this value of {} needs", endpoint.service, field.path))),
         None => Ok(()),
     }
+}
+
+/// Any visitor can make the code of `before_sign_up` run, so only a caller who may run it can name it.
+fn allow_sign_up_hook(held: &[String], endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+    if !endpoint.has(Property::SignsIn) || !endpoint.has(Property::ChangesDefinitions) {
+        return Ok(());
+    }
+    let request = (endpoint.request_to_json)(body)?;
+    let Some(hook) = request["options"]["before_sign_up"].as_str().filter(|hook| !hook.is_empty()) else {
+        return Ok(());
+    };
+    let (service, name) = hook.split_once('.').unwrap_or(("function", "Call"));
+    allow_named(held, service, name, false).map_err(|_| lacks(&format!("{service}:{name}, which before_sign_up needs")))
 }
 
 fn has_view(held: &[String]) -> bool {

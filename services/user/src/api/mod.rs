@@ -267,7 +267,7 @@ pub const IS_GUEST: Reason = Reason::conflict("user_is_guest");
 pub const WEAK_PASSWORD: Reason = Reason::bad_request("weak_password");
 /// The code that `before_sign_up` names has refused the user. The detail is its message.
 pub const SIGN_UP_REFUSED: Reason = Reason::forbidden("sign_up_refused");
-/// The code that `before_sign_up` names is missing, has failed or gave no answer.
+/// The code that `before_sign_up` names has failed or gave no answer.
 pub const SIGN_UP_CHECK_FAILED: Reason = Reason { code: 502, word: "sign_up_check_failed" };
 
 /// The hints that accompany these errors. Their wording may change.

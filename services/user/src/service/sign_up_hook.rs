@@ -14,6 +14,7 @@ use wire::error::reasons::{ID_REUSED, NOT_RUN};
 use wire::failed_at::FailedAt;
 
 const TIME_MAX: Duration = Duration::from_secs(30);
+const DEPLOYMENT_WAIT_MS: u32 = 2000;
 const MESSAGE_CHARS_MAX: usize = 500;
 
 /// What the code learns about a sign-up.
@@ -33,8 +34,7 @@ enum Answer {
     Refuse(String),
 }
 
-/// Whether the text names a function, or an endpoint of a project or a package. No built-in endpoint can be named,
-/// because whoever sets the option may lack its scope.
+/// Whether the text names a function, or an endpoint of a project or a package. No built-in endpoint can be named.
 pub fn is_name(hook: &str) -> bool {
     match hook.split_once('.') {
         Some((service, endpoint)) => {
@@ -116,8 +116,10 @@ fn refusal_in(reply: &Value) -> Answer {
 fn hidden(cx: &Cx, hook: &str, error: &Error) -> Error {
     let subject = Subject { service: "user", target: "before_sign_up", ..Subject::default() };
     cx.span(trace::current(), subject).end(Err(error), &[("error".into(), format!("{hook}: {}", error.detail))]);
-    if matches!(error.code, 429 | 503) {
-        return NOT_RUN.refuse("the sign-up cannot be checked now: try again").retry_after_ms(error.retry_after_ms);
+    // A push sets the option before it deploys the code, so that nobody signs up unchecked under the new rules.
+    if matches!(error.code, 404 | 429 | 503) {
+        let wait_ms = if error.code == 404 { DEPLOYMENT_WAIT_MS } else { error.retry_after_ms };
+        return NOT_RUN.refuse("before_sign_up is busy or not deployed yet: try again").retry_after_ms(wait_ms);
     }
     SIGN_UP_CHECK_FAILED.because("before_sign_up failed: the request log has the details")
 }

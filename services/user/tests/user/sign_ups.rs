@@ -83,10 +83,11 @@ fn anything_but_consent_stops_a_sign_up_and_only_a_refusal_is_shown() {
         ("check", responded(403, json!({"allow": true, "message": "why"})), "sign_up_refused"),
         ("check", responded(500, json!({"allow": true, "message": "why"})), "sign_up_check_failed"),
         ("check", responded(200, json!({"allow": "yes"})), "sign_up_check_failed"),
-        ("check", Err(NOT_FOUND.because("why")), "sign_up_check_failed"),
+        ("check", Err(NOT_FOUND.because("why")), wire::error::reasons::NOT_RUN.word),
         ("a-b.Check", Ok(json!({})), "sign_up_check_failed"),
         ("a-b.Check", Err(BAD_EMAIL.because("why")), "sign_up_refused"),
-        ("a-b.Check", Err(NOT_FOUND.refuse("why")), "sign_up_check_failed"),
+        ("a-b.Check", Err(NOT_FOUND.refuse("why")), wire::error::reasons::NOT_RUN.word),
+        ("a-b.Check", Err(BAD_EMAIL.refuse("why")), "sign_up_check_failed"),
     ] {
         let on = Sandbox::new(service());
         hook(&on, name, reply);
