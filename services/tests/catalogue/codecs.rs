@@ -68,7 +68,9 @@ fn an_empty_request_has_its_zero_values_and_unknown_fields_are_ignored() {
             // `package` leaves these fields out while they are zero, so that its released JSON stays the same.
             for place in ["", "/interface"].into_iter().filter(|_| endpoint.service == "package") {
                 if let Some(Value::Object(fields)) = want.pointer_mut(place) {
-                    fields.retain(|field, _| !["workers", "timeout", "project"].contains(&field.as_str()));
+                    fields.retain(|field, _| {
+                        !["workers", "timeout", "project", "secrets", "worker_seconds"].contains(&field.as_str())
+                    });
                 }
             }
             assert_eq!(*value, want, "{}: an omitted {name} must have its zero value", endpoint.id());
