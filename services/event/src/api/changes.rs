@@ -1,13 +1,11 @@
-//! The topics through which `db` wakes declared triggers. Each table has one, to which nothing else can publish.
+//! The topics through which `db` wakes declared triggers. Each table has one.
 //!
 //! A *change* is published once for all triggers of its table. Its message has whole records, in their stored form.
+//! Only those triggers get the records, and they ignore any other event of the topic.
 
 use super::{BATCH_MAX, TOPIC};
+use wire::JsonObject;
 use wire::limits::Bound;
-use wire::{JsonObject, Reason};
-
-/// Only a database publishes to the topic of its table's declared triggers.
-pub const RESERVED_TOPIC: Reason = Reason::forbidden("reserved_topic");
 
 const PREFIX: &str = "commons:changes/";
 /// The key of a change that lists the groups of the functions which it wakes.
@@ -40,7 +38,7 @@ wire::api_types! {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The changes. The `id` of each is its ordering key.
+        /// The changes. Those with the same `id` stay in order.
         #[schemars(transform = CHANGES.on())]
         pub changes: Vec<JsonObject>,
     }

@@ -109,6 +109,9 @@ wire::api_types! {
         pub earlier: Vec<EarlierForm>,
         /// The lineage for the span of this attempt, by which the topic recognises the events that it causes.
         pub lineage: u32,
+        /// The whole message, if `db` has published it for declared triggers. Other code must get neither this nor its
+        /// `earlier` forms.
+        pub change: Option<wire::JsonObject>,
     }
 
     /// The message of a change event before a field of its table was renamed or backfilled.

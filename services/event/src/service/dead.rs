@@ -54,10 +54,8 @@ impl GroupTx<'_, '_> {
 
     pub fn publish_as_dead(&mut self, event: Event) -> Result<()> {
         if let Some(topic) = dead_topic_of(&self.topic) {
-            let mut message = upgrades::current(self.tx, event.at, event.message)?;
-            if changes::is_topic(&self.topic) {
-                upgrades::truncate_if_large(&mut message);
-            }
+            let event = event.public();
+            let message = upgrades::current(self.tx, event.at, event.message)?;
             self.tx.send(PublishRequest { topic, message, key: event.key })?.or_parked();
         }
         Ok(())
@@ -110,8 +108,9 @@ pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersRespo
             break;
         }
         let Dead { open, reason, detail, failed_at } = dead;
-        let (timestamp, message) =
-            read_event(view, &key.0, open.seq)?.map(|event| (event.at, event.message)).unwrap_or_default();
+        let (timestamp, message) = read_event(view, &key.0, open.seq)?
+            .map(|event| (event.at, listed_message(&key.0, event)))
+            .unwrap_or_default();
         let message = upgrades::current(view, timestamp, message)?;
         bytes += event_bytes(&message, &detail);
         let cause = view.get_at(&UNHANDLED, &key)?.map(|letter| letter.cause);
@@ -134,6 +133,14 @@ pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersRespo
         last = Some(key);
     }
     Ok(page)
+}
+
+/// The dead letter of a declared trigger names its record, so that the owner can find the cause.
+fn listed_message(group: &str, event: Event) -> JsonObject {
+    let id = event.message.0.get("id").filter(|_| event.is_change() && names::is_trigger(group)).cloned();
+    let mut message = event.public().message;
+    message.0.extend(id.map(|id| ("id".to_string(), id)));
+    message
 }
 
 pub fn delete(tx: &mut Tx, req: DeleteDeadLettersRequest) -> Result<DeadLetterCounts> {

@@ -33,7 +33,6 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
     if due <= tx.now() {
         return publish::publish_batch(tx, PublishBatchRequest { topic, events });
     }
-    publish::check_open(&topic)?;
     log::create(tx)?;
     let mut delays = tx.get_or_default(&DELAYS)?;
     if delays.events == 0 || due.0 < delays.first.0 {

@@ -22,6 +22,11 @@ pub const EVENT_BYTES: u64 = 100;
 /// The most bytes of events in one reply.
 pub const REPLY_BYTES: usize = 1 << 20;
 
+/// The variant bits in the id of a [change](changes). No other id has both, and no publisher chooses an id.
+pub(super) const CHANGE_MARK: u128 = 3 << 62;
+/// What any reader of the topic sees of a change, because the scope `event` must not reveal records.
+const PUBLIC_KEYS: [&str; 4] = ["database", "table", "op", "version"];
+
 /// The name of the timer that deletes old events.
 const TRIM: &str = "trim";
 /// The name of the timer that a topic has as long as it has delayed events.
@@ -77,6 +82,19 @@ pub fn event_bytes(message: &JsonObject, key: &str) -> u64 {
 }
 
 impl Event {
+    /// Returns whether `db` has published the event for declared triggers.
+    pub(super) fn is_change(&self) -> bool {
+        self.id & CHANGE_MARK == CHANGE_MARK
+    }
+
+    /// Returns the event as every reader but a declared trigger may see it.
+    pub(super) fn public(mut self) -> Event {
+        if self.is_change() {
+            self.message.0.retain(|key, _| PUBLIC_KEYS.contains(&key.as_str()));
+        }
+        self
+    }
+
     /// Returns the time at which this event was appended, encoded like the time bits of an id (see [`moment`]). This
     /// value never decreases along the log, unlike the time in a delayed event's own id.
     fn moment(&self) -> u128 {
@@ -165,7 +183,7 @@ pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
 
 /// Returns an event as a consumer gets it.
 pub fn to_response(rows: &impl Read, topic: &str, event: Event, gap: bool) -> Result<ConsumeResponse> {
-    let Event { id, at, key, message, .. } = event;
+    let Event { id, at, key, message, .. } = event.public();
     let message = upgrades::current(rows, at, message)?;
     Ok(ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap })
 }
@@ -175,7 +193,8 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     let limit = if req.limit <= 0 { 25 } else { req.limit as usize };
     let from = log.first.saturating_add(u64::try_from(req.offset).unwrap_or(0));
     let found = view.scan(&EVENTS).from(&from).within(4 * REPLY_BYTES).take(limit)?;
-    let ev = |(_, event): (u64, Event)| Ev { id: show_id(event.id), timestamp: event.at, message: event.message };
+    let ev =
+        |(_, event): (u64, Event)| Ev { id: show_id(event.id), timestamp: event.at, message: event.public().message };
     Ok(ReadResponse { events: found.into_iter().map(ev).collect() })
 }
 

@@ -27,7 +27,6 @@ mod upgrades;
 mod watch;
 pub mod webhook;
 
-use crate::api::changes::RESERVED_TOPIC;
 use crate::api::*;
 use groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use log::{EVENTS, TOPIC};
@@ -97,22 +96,16 @@ pub fn service() -> Service {
             .surveyed(dead::DEAD.name(), survey::dead_letters)
             .surveyed(TOPIC.name(), survey::dead_events)
             .surveyed(unhandled::LOST.name(), survey::lost_events)
-            .refuses::<PublishRequest>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE])
-            .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE])
+            .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
+            .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])
             .refuses::<ConsumeRequest>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
             .refuses::<AckRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<NackRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<GroupsRequest>(&[TOPIC_BLANK])
             .refuses::<DeleteRequest>(&[TOPIC_BLANK])
-            .refuses::<PublishV2Request>(&[TOPIC_BLANK, RESERVED_TOPIC, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
-            .refuses::<PublishBatchV2Request>(&[
-                TOPIC_BLANK,
-                RESERVED_TOPIC,
-                MESSAGE_TOO_LARGE,
-                BAD_DELAY,
-                TOO_MANY_DELAYED,
-            ])
+            .refuses::<PublishV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<PublishBatchV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
             .refuses::<ConsumeV2Request>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
             .refuses::<NackV2Request>(&[TOPIC_BLANK, BAD_ID, NO_GROUP, BAD_DELAY])
             .refuses::<ExtendRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])

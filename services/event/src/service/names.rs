@@ -3,8 +3,9 @@
 //! They share their tables. The *stored name* of a trigger's group has a prefix that is longer than any ordinary name,
 //! so no request can name it. The prefix repeats the last Unicode character, so these names sort after all others.
 
+use super::log::Event;
 use crate::api::{NAME_BYTES_MAX, NO_TRIGGER, changes};
-use sdk::{JsonObject, Result};
+use sdk::Result;
 
 const PREFIX_CHARACTER: &str = "\u{10ffff}";
 const PREFIX_CHARACTERS: usize = NAME_BYTES_MAX / PREFIX_CHARACTER.len() + 1;
@@ -23,13 +24,13 @@ pub fn shown(stored: &str) -> String {
     if is_trigger(stored) { stored.chars().skip(PREFIX_CHARACTERS).collect() } else { stored.into() }
 }
 
-/// Returns whether the stored message is a [change](changes) that is meant only for other triggers than this group's.
-pub fn is_for_others(topic: &str, stored: &str, message: &JsonObject) -> bool {
-    if !changes::is_topic(topic) || !is_trigger(stored) {
+/// Returns whether the event is a [change](changes) that is meant only for other triggers than this group's.
+pub fn is_for_others(stored: &str, event: &Event) -> bool {
+    if !event.is_change() || !is_trigger(stored) {
         return false;
     }
     let group = shown(stored);
-    let woken = message.0.get(changes::TRIGGERS_KEY).and_then(|names| names.as_array());
+    let woken = event.message.0.get(changes::TRIGGERS_KEY).and_then(|names| names.as_array());
     !woken.into_iter().flatten().any(|name| name.as_str() == group.strip_prefix("function:"))
 }
 

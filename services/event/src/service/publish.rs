@@ -1,39 +1,32 @@
 //! Appends events to the log, and notifies the consumers, watchers and webhooks that wait for them.
 
 use super::groups::Open;
-use super::log::{EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, empty_log, event_bytes, trim_at};
+use super::log::{CHANGE_MARK, EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, empty_log, event_bytes, trim_at};
 use super::positions;
 use super::retry::dead_topic_of;
 use super::upgrades::{self, Upgrade};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
+use sha2::{Digest, Sha256};
 
 pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
-    check_open(&req.topic)?;
     let ids = append(tx, [(None, News { message: req.message, key: req.key })])?;
     Ok(PublishResponse { id: ids.concat() })
 }
 
 pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
-    check_open(&req.topic)?;
     Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
 }
 
 pub fn publish_changes(tx: &mut Tx, req: changes::PublishChangesRequest) -> Result<LeaveResponse> {
     let news = req.changes.into_iter().map(|message| {
-        let key = message.0.get("id").and_then(|id| id.as_str()).unwrap_or_default().into();
+        // Every reader of the topic sees the key, and a record's id may be private.
+        let digest = Sha256::digest(message.0.get("id").and_then(|id| id.as_str()).unwrap_or_default());
+        let key = show_id(digest.into_iter().take(16).fold(0, |key, byte| key << 8 | u128::from(byte)));
         (None, News { message, key })
     });
-    append(tx, news).map(|_| LeaveResponse {})
-}
-
-/// Keeps callers from inventing the changes that wake declared triggers.
-pub fn check_open(topic: &str) -> Result<()> {
-    if changes::is_topic(topic) {
-        return Err(changes::RESERVED_TOPIC.because("topic: only the database publishes the changes of its table"));
-    }
-    Ok(())
+    append_marked(tx, news, CHANGE_MARK).map(|_| LeaveResponse {})
 }
 
 /// Stores an [upgrade](upgrades) for the events so far, and passes it on to the copies in `TOPIC.dead`.
@@ -52,6 +45,15 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeEventsRequest) -> Result<LeaveResponse> 
 
 /// Appends events and returns their ids. An event that was delayed has its id already.
 pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)>) -> Result<Vec<String>> {
+    append_marked(tx, events, 0)
+}
+
+/// Sets the bits of `mark` in each new id.
+fn append_marked(
+    tx: &mut Tx,
+    events: impl IntoIterator<Item = (Option<u128>, News)>,
+    mark: u128,
+) -> Result<Vec<String>> {
     let mut log = tx.get(&TOPIC)?.unwrap_or_else(|| empty_log(tx.now()));
     if log.first == log.next {
         trim_at(tx, tx.now())?;
@@ -65,7 +67,7 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
         if let Some(id) = id {
             tx.put_at_until(&PLACES, &id, &log.next, at.plus(KEPT_FOR + 2 * TRIMMED_EVERY))?;
         }
-        let id = id.unwrap_or_else(|| new_id(tx, at));
+        let id = id.unwrap_or_else(|| new_id(tx, at) | mark);
         log.bytes += event_bytes(&message, &key);
         let event = Event { id, at, key, message, bytes: log.bytes };
         tx.put_at(&EVENTS, &log.next, &event)?;

@@ -150,7 +150,7 @@ impl GroupTx<'_, '_> {
                 return Ok(Stop::BudgetSpent);
             }
             let Some((open, event)) = self.read_next()? else { continue };
-            if names::is_for_others(&self.topic, &self.group, &event.message) {
+            if names::is_for_others(&self.group, &event) {
                 budget.spend(&event);
             } else if !self.save(open, &event, cause, bytes_max, budget)? {
                 self.progress.next -= 1;

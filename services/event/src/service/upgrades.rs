@@ -6,6 +6,7 @@
 //!
 //! A record keeps its old names and dropped fields, because its consumer may be as old as the event.
 
+use super::log::Event;
 use crate::api::*;
 use crate::fields::{Alteration, DIGESTS, FieldChange, digest};
 use crate::trigger::EarlierForm;
@@ -48,14 +49,22 @@ pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
 /// Returns the current form of a message that was published at the time `at`.
 pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonObject> {
     let upgrades = missed(rows, at, &message)?;
-    Ok(upgraded(rows.key(), message, at, &upgrades))
+    Ok(upgraded(message, false, at, &upgrades))
+}
+
+/// Returns what a declared trigger gets, if the event is a [change](changes).
+pub fn change(rows: &impl Read, event: &Event) -> Result<Option<JsonObject>> {
+    if !event.is_change() {
+        return Ok(None);
+    }
+    Ok(Some(upgraded(event.message.clone(), true, event.at, &missed(rows, event.at, &event.message)?)))
 }
 
 /// Returns the last forms that a message had before its current one, newest first.
-pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<EarlierForm>> {
-    let upgrades = missed(rows, at, message)?;
+pub fn earlier_forms(rows: &impl Read, event: &Event) -> Result<Vec<EarlierForm>> {
+    let upgrades = missed(rows, event.at, &event.message)?;
     let form = |count: usize| EarlierForm {
-        message: upgraded(rows.key(), message.clone(), at, &upgrades[..count]),
+        message: upgraded(event.message.clone(), event.is_change(), event.at, &upgrades[..count]),
         until: upgrades[count].received,
     };
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
@@ -85,8 +94,7 @@ fn missed(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<Upgrad
     Ok(stored.map(|(_, upgrade)| upgrade).filter(|upgrade| upgrade.until >= at).collect())
 }
 
-fn upgraded(topic: &str, mut message: JsonObject, at: Time, upgrades: &[Upgrade]) -> JsonObject {
-    let is_change = changes::is_topic(topic);
+fn upgraded(mut message: JsonObject, is_change: bool, at: Time, upgrades: &[Upgrade]) -> JsonObject {
     let old_names = if is_change { unpack(&mut message) } else { None };
     let alterations = Vec::from_iter(old_names.iter().chain(upgrades.iter().map(|upgrade| &upgrade.alteration)));
     if alterations.is_empty() {
@@ -117,7 +125,7 @@ fn unpack(change: &mut JsonObject) -> Option<Alteration> {
 }
 
 /// Removes the records if they do not fit into an ordinary event, as `db` does.
-pub fn truncate_if_large(message: &mut JsonObject) {
+fn truncate_if_large(message: &mut JsonObject) {
     if json!(message.0).to_string().len() > MESSAGE_BYTES_MAX {
         message.0.retain(|key, _| !RECORDS.contains(&key.as_str()));
         message.0.insert("truncated".into(), true.into());

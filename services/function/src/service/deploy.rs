@@ -22,6 +22,8 @@ use wire::error::reasons::UPGRADE_PENDING;
 
 /// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";
+/// A declared trigger also needs the scope that could give its table a topic, because it gets the records.
+const TABLE_SCOPE: &str = "db:SetSchema";
 
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     let name = normal(&req.name);
@@ -221,6 +223,9 @@ pub async fn build(job: Job, req: BuildRequest) -> Result<()> {
 }
 
 fn authorize(cx: &Cx, caller: &Context, settings: &Settings, topic: &str) -> Result<()> {
+    if invoke::is_declared_trigger(&settings.entrypoint, topic) {
+        return settings.authorize(cx, caller, &[TOPIC_SCOPE, TABLE_SCOPE]);
+    }
     settings.authorize(cx, caller, if topic.is_empty() { &[] } else { &[TOPIC_SCOPE] })
 }
 

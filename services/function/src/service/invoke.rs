@@ -70,6 +70,11 @@ pub fn serves_project(loaded: &Loaded) -> bool {
     loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT && (name.starts_with(PROJECT_PREFIX) || changes::is_topic(topic))
 }
 
+/// Returns whether a function with this entrypoint and topic gets the records of a table's changes.
+pub(super) fn is_declared_trigger(entrypoint: &str, topic: &str) -> bool {
+    entrypoint == ENDPOINTS_ENTRYPOINT && changes::is_topic(topic)
+}
+
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let CallRequest { name, request, context, any_status, .. } = req;
     let (cx, name) = (&cx, normal(&name));

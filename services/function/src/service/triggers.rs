@@ -132,10 +132,20 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
     // A repeated job finds other events, so the calls of each attempt have request ids of their own.
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
     for _ in 0..BATCH_MAX {
-        let Some(delivery) = peek(&cx, &topic, &invoke::label(&name)).await? else { break };
+        let Some(mut delivery) = peek(&cx, &topic, &invoke::label(&name)).await? else { break };
         let loaded = cx.call(LoadRequest::default().name(name.clone())).await?;
         if loaded.function.topic != topic || job.node_context().now() >= until {
             break;
+        }
+        match (delivery.change.take(), invoke::is_declared_trigger(&loaded.settings.entrypoint, &topic)) {
+            (Some(change), true) => delivery.event.message = change,
+            (Some(_), false) => delivery.earlier.clear(),
+            // The table has not published this event.
+            (None, true) => {
+                delivery.settle(&job, SettleRequest::default()).await?;
+                continue;
+            }
+            (None, false) => {}
         }
         let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
         let cause = Cause { context: delivery.cause.clone(), lineage: delivery.lineage as u8 };

@@ -22,7 +22,7 @@ export async function Count({ id, record: { left } }) {
   if (left) await commons.db.update({ table: 'desk/docs', id, record: { left: left - 1 } });
 }";
 const ECHO: &str = "export default async ({ body: { topic, key, left, copies } }) => {
-  const events = Array(copies).fill({ key, message: { topic, key, left: left - 1, copies } });
+  const events = Array.from({ length: copies }, (_, n) => ({ key: key + n, message: { topic, key: key + n, left: left - 1, copies } }));
   return left ? commons.event.publishBatch({ topic, events }) : {};
 }";
 const AGAIN: &str = "export const again = workflow(async (flow, { left }) => {
@@ -39,7 +39,7 @@ async fn loops_of_every_kind_of_trigger_reach_its_log_and_the_doctor() -> Result
     }
     project.done("push")?;
     let echo = |topic: &str, key: u32, left: u32, copies: u32| json!({"message": {"topic": topic, "key": key.to_string(), "left": left, "copies": copies}});
-    let batch = Vec::from_iter((0..40).map(|key| echo("brief", key, 1, 1)));
+    let batch = Vec::from_iter((0..40).map(|key| echo("brief", key, if key < 17 { 4 } else { 0 }, 1)));
     project.call("event.PublishBatch", json!({"topic": "brief", "events": batch})).await?;
     project.call("event.PublishBatch", json!({"topic": "twice", "events": [echo("twice", 0, 6, 2)]})).await?;
     project.call("event.Publish", json!({"topic": "again", "message": {"left": 36}})).await?;

@@ -3,7 +3,6 @@
 
 use super::catalog;
 use super::schema::{Schema, Setter, TableSchema};
-use super::schema_syntax::bad;
 use crate::api::BAD_RECORD;
 use crate::service::query;
 use crate::service::record::stored::Record;
@@ -144,13 +143,10 @@ impl Events {
     }
 }
 
-/// Checks the triggers and topics of a new schema, and records which of its tables have had triggers.
+/// Checks the triggers of a new schema, and records which of its tables have had triggers.
 pub fn admit_triggers(rows: &impl Read, old: Option<&Schema>, schema: &mut Schema) -> Result<()> {
     let mut triggered = old.map(|old| old.source.triggered.clone()).unwrap_or_default();
-    for (name, table) in &schema.tables {
-        if changes::is_topic(&table.topic) {
-            return Err(bad(&format!("tables.{name}.topic"), "this topic is reserved for declared triggers"));
-        }
+    for name in schema.tables.keys() {
         let is_first = schema.source.tables[name].get("triggers").is_some() && triggered.insert(name.clone());
         // Gate: declared triggers.
         if is_first && !rows.is_active(sdk::Format::V7) {

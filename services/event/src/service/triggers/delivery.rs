@@ -54,11 +54,12 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
     let Some((open, event)) = head(view, &group, &progress, &log)? else { return Ok(PeekResponse::default()) };
     let origin = origin_of(view, &group, open.seq)?;
     // The consumer's next `Subscribe` reads past this event.
-    if has_waiting && is_blocked(view, &group, &open)? || names::is_for_others(&req.topic, &origin, &event.message) {
+    if has_waiting && is_blocked(view, &group, &open)? || names::is_for_others(&origin, &event) {
         return Ok(PeekResponse::default());
     }
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
-    let earlier = upgrades::earlier_forms(view, event.at, &event.message)?;
+    let earlier = upgrades::earlier_forms(view, &event)?;
+    let change = upgrades::change(view, &event)?;
     let event = to_response(view, &req.topic, event, progress.gap)?;
     let delivery = Delivery {
         group: names::shown(&group),
@@ -67,9 +68,10 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
         origin: names::shown(&origin),
         predecessor: handover.filter(|it| it.seq == open.seq).map(|it| it.consumer).unwrap_or_default(),
         cause: causes::saved(view, &event.id)?,
-        lineage: Round::of(view, &group, &event.id, &event.key)?.next_lineage(view)?.into(),
+        lineage: Round::of(view, &group, &event.id)?.next_lineage(view)?.into(),
         event,
         earlier,
+        change,
     };
     Ok(PeekResponse { delivery: Some(delivery) })
 }
@@ -89,7 +91,7 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
         return work.end().map(|_| SettleResponse::default());
     }
     work.progress.gap = false;
-    let is_looping = req.attempt == 1 && Round::of(work.tx, &group, &req.id, &event.key)?.record(work.tx)?;
+    let is_looping = req.attempt == 1 && Round::of(work.tx, &group, &req.id)?.record(work.tx)?;
     let unread = if req.seq == work.progress.next.max(work.log.first) { work.read_next()? } else { None };
     let letters = work.queue.dead;
     match &req.error {
@@ -152,7 +154,7 @@ impl GroupTx<'_, '_> {
             && !budget.is_spent()
             && let Some((open, event)) = first_unread(self.tx, &self.progress, &self.log)?
         {
-            let is_own = !names::is_for_others(&self.topic, &self.group, &event.message);
+            let is_own = !names::is_for_others(&self.group, &event);
             if is_own && (self.queue.waiting == 0 || !is_blocked(self.tx, &self.group, &open)?) {
                 break;
             }

@@ -5,7 +5,7 @@
 //! | The event has | The trigger's span gets |
 //! |---|---|
 //! | a number of rounds below [`ROUNDS_MAX`] | one round more |
-//! | [`ROUNDS_MAX`] | the trigger's *mark*, which is a higher number |
+//! | [`ROUNDS_MAX`], or follows a round that has [grown](GROWN_EVENTS) | the trigger's *mark*, which is a higher number |
 //! | another trigger's mark | that mark |
 //! | its own mark, which shows a loop | 0 |
 //!
@@ -20,33 +20,37 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 
 const ROUNDS_MAX: u8 = 32;
-/// A trigger that writes its record twice doubles the events of each round, and would never get far. From this round
-/// on, each event that a trigger has handled for the same key in the same trace therefore counts as a round.
-const REPEATS_FROM: u8 = 4;
+/// A loop that multiplies its events would never reach [`ROUNDS_MAX`]. It shows as a round in which one trigger has
+/// handled at least this many events of a trace, and more than in its previous round.
+const GROWN_EVENTS: u32 = 16;
 const KEPT_FOR: Duration = Duration::from_secs(3600);
 const REPORTED_EVERY: Duration = Duration::from_secs(60);
 const SURVEYED_MAX: usize = 1000;
 
 /// When the loop of each group was last reported.
 pub static LOOPS: Table<String, Time> = Table::new("loops").expiring();
-/// The counts for [`REPEATS_FROM`], by a digest of the group, the trace and the key.
-pub static REPEATS: Table<u128, u8> = Table::new("repeats").expiring();
+/// How many events a group has handled in each round but the first, by a digest of the group and the trace.
+pub static REPEATS: Table<u128, Vec<u32>> = Table::new("repeats").expiring();
 
 /// One group's handling of one event.
 pub struct Round<'a> {
     group: &'a String,
-    key: &'a str,
     cause: Trace,
 }
 
 impl<'a> Round<'a> {
-    pub fn of(rows: &impl Read, group: &'a String, id: &str, key: &'a str) -> Result<Round<'a>> {
-        Ok(Round { group, key, cause: causes::of(rows, id)? })
+    pub fn of(rows: &impl Read, group: &'a String, id: &str) -> Result<Round<'a>> {
+        Ok(Round { group, cause: causes::of(rows, id)? })
     }
 
     pub fn next_lineage(&self, rows: &impl Read) -> Result<u8> {
-        let repeats = self.repeats(rows)?.map_or(0, |(_, count)| count);
-        Ok(match self.lineage().max(repeats) {
+        let mut earlier = self.repeats(rows)?.map(|(_, counts)| counts).unwrap_or_default();
+        earlier.truncate(self.lineage().into());
+        earlier.retain(|count| *count > 0);
+        if matches!(earlier[..], [.., before, last] if last >= GROWN_EVENTS && last > before) {
+            return Ok(self.mark());
+        }
+        Ok(match self.lineage() {
             rounds @ ..ROUNDS_MAX => rounds + 1,
             ROUNDS_MAX => self.mark(),
             mark if mark == self.mark() => 0,
@@ -57,8 +61,11 @@ impl<'a> Round<'a> {
     /// Counts the round, and returns whether the trigger's log should report a loop now.
     pub fn record(&self, tx: &mut Tx) -> Result<bool> {
         let now = tx.now();
-        if let Some((place, count)) = self.repeats(tx)? {
-            tx.put_at_until(&REPEATS, &place, &ROUNDS_MAX.min(count + 1), now.plus(KEPT_FOR))?;
+        if let Some((place, mut counts)) = self.repeats(tx)? {
+            let round = usize::from(self.lineage());
+            counts.resize(counts.len().max(round + 1), 0);
+            counts[round] = counts[round].saturating_add(1);
+            tx.put_at_until(&REPEATS, &place, &counts, now.plus(KEPT_FOR))?;
         }
         let is_loop = self.lineage() > ROUNDS_MAX && self.lineage() == self.mark();
         if !is_loop || tx.get_at(&LOOPS, self.group)?.is_some_and(|last| now < last.plus(REPORTED_EVERY)) {
@@ -75,12 +82,12 @@ impl<'a> Round<'a> {
         ROUNDS_MAX + 1 + Sha256::digest(self.group)[0] % (u8::MAX - ROUNDS_MAX)
     }
 
-    /// Returns the event's place in [`REPEATS`] and the count there, if such an event is counted.
-    fn repeats(&self, rows: &impl Read) -> Result<Option<(u128, u8)>> {
-        if self.key.is_empty() || !(REPEATS_FROM..ROUNDS_MAX).contains(&self.lineage()) {
+    /// Returns the event's place in [`REPEATS`] and the counts there, if such an event is counted.
+    fn repeats(&self, rows: &impl Read) -> Result<Option<(u128, Vec<u32>)>> {
+        if !(1..ROUNDS_MAX).contains(&self.lineage()) {
             return Ok(None);
         }
-        let digest = Sha256::new().chain_update(self.group).chain_update(self.cause.trace).chain_update(self.key);
+        let digest = Sha256::new().chain_update(self.group).chain_update(self.cause.trace);
         let place = digest.finalize().into_iter().take(16).fold(0, |place, byte| place << 8 | u128::from(byte));
         Ok(Some((place, rows.get_at(&REPEATS, &place)?.unwrap_or_default())))
     }

@@ -31,6 +31,7 @@ pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
     let (Some(webhook), Some(event)) = (webhook, read_event(view, &group, seq)?) else {
         return Ok(SignResponse::default());
     };
+    let event = event.public();
     let message = upgrades::current(view, event.at, event.message)?;
     let body = serde_json::json!({"type": topic, "timestamp": event.at, "key": event.key, "data": message.0});
     let body = wire::exact::print(body.to_string());

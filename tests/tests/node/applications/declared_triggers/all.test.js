@@ -76,14 +76,20 @@ export async function theLargestRecordsArriveFromUpdatesAndCascades(t) {
 
 /** @param {Test} t */
 export async function nothingButItsTableRunsATrigger(t) {
+  const log = listen(t);
   const message = { op: "create", id: "a", record: { id: "a" }, triggers: ["desk-api-on-audit"] };
   await t.rejects(t.owner.service("desk-api").audit(message), "no_such_endpoint");
   await t.rejects(t.owner.function.call({ name: "desk-api-on-audit", request: message }), "not_found");
   t.equal((await t.owner.function.describe({ name: "desk-api-on-audit" })).function.url, "");
   for (const delay_ms of [0, 1000]) {
-    await t.rejects(t.owner.event.publish({ topic, message, delay_ms }), "reserved_topic");
-    await t.rejects(t.owner.event.publishBatch({ topic, events: [{ message }], delay_ms }), "reserved_topic");
+    await t.owner.event.publish({ topic, message, delay_ms });
+    await t.owner.event.publishBatch({ topic, events: [{ message }], delay_ms });
   }
+  await t.advance("2s");
+  await create(t, "b", { text: "x" });
+  await t.settle();
+  t.equal(log.Audit, ["create b 1 -"]);
+  t.equal((await t.owner.event.read({ topic, limit: 1 })).events[0].message, message);
   await t.rejects(t.owner.db.truncate({ table }), "table_in_use");
 }
 
@@ -96,11 +102,33 @@ export async function aTriggerHasNoUser(t) {
 }
 
 /** @param {Test} t */
-export async function aRefusalLeavesADeadLetterWithTheRecord(t) {
+export async function aRefusalLeavesADeadLetterThatNamesTheRecord(t) {
   listen(t);
   t.expectFailure("no such title");
   await create(t, "a", { title: "refused", text: "x".repeat(200_000) });
   await t.settle();
   const { dead_letters } = await t.owner.event.deadLetters({ topic });
-  t.equal(dead_letters.map((it) => [it.group, it.attempts, it.message.record.text.length]), [["function:desk-api-on-measure", 1, 200_000]]);
+  t.equal(dead_letters.map((it) => [it.group, it.attempts, it.message.id, "record" in it.message]), [["function:desk-api-on-measure", 1, "a", false]]);
+}
+
+/** @param {Test} t */
+export async function otherReadersOfTheTopicGetNoRecord(t) {
+  listen(t);
+  t.expectFailure("no such title");
+  /** @type {unknown[]} */
+  const seen = [];
+  t.onFetch("https://hook.example/", async (request) => {
+    seen.push(await request.text());
+    return new Response("");
+  });
+  await t.owner.event.setWebhook({ topic, group: "hook", url: "https://hook.example/" });
+  await create(t, "private-id", { title: "refused", text: "private text" });
+  await t.advance("1m");
+  t.equal(seen.length > 0, true);
+  for (const name of [topic, `${topic}.dead`]) seen.push(await t.owner.event.read({ topic: name }));
+  for await (const event of await t.owner.event.consume({ topic, offset: "2000-01-01T00:00:00Z" })) {
+    seen.push(event);
+    if (event.message) break;
+  }
+  for (const text of seen.map((it) => JSON.stringify(it))) t.equal([text.includes("create"), text.includes("private")], [true, false]);
 }
