@@ -2,8 +2,13 @@
 
 use sdk::Result;
 use serde::Deserialize;
+use serde_json::Value;
+use service_support_guest::http::HttpRequest;
 use service_support_guest::logs::Notices;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A test that runs out of time after this many events from one source may have a loop.
+const LOOP_EVENTS: usize = 33;
 
 #[derive(Clone)]
 pub struct Finding {
@@ -51,6 +56,8 @@ pub struct Findings {
     /// The items of listings that have been looked at.
     pub(super) seen: BTreeSet<String>,
     notices: Notices,
+    /// How often functions have been triggered, by a description of the source.
+    triggered: BTreeMap<String, usize>,
 }
 
 impl Findings {
@@ -69,6 +76,30 @@ impl Findings {
             Some(found) => Err(Violation::Unexpected(found.clone())),
             None => Ok(()),
         }
+    }
+
+    /// Counts a function's request if it carries an event.
+    pub fn add_request(&mut self, request: &HttpRequest) {
+        if !request.headers.iter().any(|header| header.name == "commons-event-id") {
+            return;
+        }
+        let event: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
+        let source = match event["database"].as_str().zip(event["table"].as_str()) {
+            Some((database, table)) => format!("Changes of {database}/{table}"),
+            None => "Events".to_string(),
+        };
+        *self.triggered.entry(source).or_default() += 1;
+    }
+
+    /// Returns a further line for a test that has run out of time, if its triggers were busy.
+    pub fn suspected_loop(&self) -> Option<String> {
+        let (source, count) = self.triggered.iter().max_by_key(|(_, count)| **count)?;
+        (*count >= LOOP_EVENTS).then(|| {
+            format!(
+                "\n{source} have run triggers {count} times. If a trigger keeps waking itself, make it ignore its own \
+                 writes and events; for a table, use `on` with `changed`."
+            )
+        })
     }
 
     /// Keeps a log line of the class or workflow `name` if it is a notice about a stored value.

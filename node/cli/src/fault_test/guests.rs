@@ -60,6 +60,9 @@ impl World {
         }
         let caller_leaves = self.executor.now().plus(invocation.time);
         let slot = self.take_slot(program, &invocation, host).await?;
+        if let Some(request) = &invocation.request {
+            lock(&self.findings).add_request(request);
+        }
         let name = self.note_turn(&invocation, &self.prefix(&program.account));
         let (began, wall) = (self.executor.now(), invocation.limits.wall.min(invocation.time));
         let left = || self.executor.now().until(began.plus(wall).min(caller_leaves).plus(host.time_waited()));

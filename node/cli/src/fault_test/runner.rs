@@ -113,8 +113,9 @@ impl Runner {
         }
         client.world.stop();
         check_engine(&client.world)?;
+        let cause = lock(&client.world.findings).suspected_loop().unwrap_or_default();
         let too_long =
-            || format!("the test did not finish within {:?} of real time; --timeout allows more", self.timeout);
+            || format!("the test did not finish within {:?} of real time; --timeout allows more{cause}", self.timeout);
         let hangs = || "the test hangs: it waits for something that can never happen".to_string();
         Ok(match ran {
             Err(Stall::Deadlock) => Err(hangs()),
