@@ -22,7 +22,7 @@ pub struct StoredInstallation {
     pub interface: Interface,
 }
 
-/// A reply spells out every key that its node knows, while a project's interface has the newer ones only if it uses them.
+/// A reply may spell out every key that its node knows, while a project's interface has the newer ones only if it uses them.
 fn without_unused_keys<'de, D: Deserializer<'de>>(from: D) -> Result<Interface, D::Error> {
     let stored: service_package::Interface = Deserialize::deserialize(from)?;
     Ok(Interface::parse(to_value(&stored)))

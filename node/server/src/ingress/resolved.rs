@@ -22,7 +22,7 @@ impl ResolvedEndpoint {
         ResolvedEndpoint {
             id: endpoint.id(),
             request: Coercer::of(&(endpoint.request)()),
-            response: Coercer::of(&(endpoint.response)()),
+            response: Coercer::of(&without_optional_fields((endpoint.response)())),
             schema: (endpoint.schema_hash)(),
             endpoint: super::worker_text::with_codec(endpoint),
         }
@@ -66,4 +66,17 @@ impl ResolvedEndpoint {
         })?;
         Ok(self.response.render(strict))
     }
+}
+
+/// Removes the nested fields that declare `x-commons-since` from a reply's schema, so that they get no zero value.
+/// The CLI of release 0.1.3 compares whole interfaces, and would take each such value for a change.
+fn without_optional_fields(mut schema: Value) -> Value {
+    if let Some(Value::Object(types)) = schema.get_mut("$defs") {
+        for nested in types.values_mut() {
+            if let Some(Value::Object(fields)) = nested.get_mut("properties") {
+                fields.retain(|_, field| field.get("x-commons-since").is_none());
+            }
+        }
+    }
+    schema
 }

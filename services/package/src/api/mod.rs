@@ -153,10 +153,11 @@ api_types! {
         pub endpoints: BTreeMap<String, Declaration>,
         /// Whether workers serve the endpoints, through `Serve` and `Reply`.
         #[serde(skip_serializing_if = "Not::not")]
+        #[schemars(extend("x-commons-since" = 7))]
         pub workers: bool,
         /// The seconds that a worker has for a call. The default is 30.
         #[serde(skip_serializing_if = "is_zero")]
-        #[schemars(transform = TIMEOUT.on())]
+        #[schemars(transform = TIMEOUT.on(), extend("x-commons-since" = 7))]
         pub timeout: u32,
     }
 
@@ -180,13 +181,15 @@ api_types! {
         pub errors: BTreeMap<String, u16>,
         /// Whether anybody with the publishable token may call it, signed in or not.
         #[serde(skip_serializing_if = "Not::not")]
+        #[schemars(extend("x-commons-since" = 7))]
         pub visitors: bool,
         /// Whether it replies with a stream, each of whose items fits `response`.
         #[serde(skip_serializing_if = "Not::not")]
+        #[schemars(extend("x-commons-since" = 7))]
         pub stream: bool,
         /// How often it may be called, such as `20/h per user`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        #[schemars(transform = LIMITS.on())]
+        #[schemars(transform = LIMITS.on(), extend("x-commons-since" = 7))]
         pub limit: Vec<String>,
     }
 
@@ -259,7 +262,7 @@ api_types! {
     pub struct ReadResponse {
         /// The installation.
         pub installation: Installation,
-        /// The interface of the last `Activate`.
+        /// The interface of the last `Activate`. It may lack `workers`, `timeout`, `visitors`, `stream` and `limit` where they are not set.
         pub interface: Interface,
     }
 

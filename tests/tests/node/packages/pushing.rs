@@ -66,6 +66,10 @@ async fn an_installation_is_upgraded_rolled_back_removed_and_erased() -> Result<
         &["db:Read"],
     )?;
     let first = host.call("package.Read", json!({ "name": "a-one" })).await?;
+    // The CLI of release 0.1.3 takes any other key for a change.
+    let interface = &first["interface"];
+    assert_eq!(interface.as_object().map(|keys| keys.len()), Some(2), "{interface}");
+    assert_eq!(interface["endpoints"]["About"].as_object().map(|keys| keys.len()), Some(6), "{interface}");
     let assert_first = async || {
         assert_eq!(about(&host, "a-one").await?, "v1 2 office undefined");
         assert_eq!(host.call("package.Read", json!({ "name": "a-one" })).await?, first);
