@@ -130,7 +130,7 @@ function declarations(document) {
     'export { Refusal, type Invocation } from "./serving.js";',
     'import type { ServiceFactory } from "./installations.js";',
     'export type { RecordChange, TriggerHandler } from "./installations.js";',
-    'export type { Handler, HandlerContext, StreamHandler } from "./installations.js";\n',
+    'export type { EndpointContext, EndpointHandler, Handler, HandlerContext, StreamHandler } from "./installations.js";\n',
     comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
     "export interface Installations {}\n",
     comment("In a package, the methods that it needs of each `host.SERVICE`. `commons types` fills it in."),

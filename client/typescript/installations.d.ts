@@ -8,18 +8,26 @@ import type { Json } from "./types.js";
 export interface HandlerContext {
   /** The host's end user who is calling, or `null` for any other caller. */
   readonly user: { id: string; email: string; verified: boolean; proved_email?: string } | null;
+  /** A node always passes it, but code that calls a handler itself need not. */
+  readonly asUser?: ServerClient;
+}
+
+/** The second argument that a node passes to a handler. */
+export interface EndpointContext extends HandlerContext {
   /** Like `commons`, but under the rules for the user or visitor who is calling. For any other caller, its calls fail. */
   readonly asUser: ServerClient;
 }
 
 /** The function behind a package's endpoint. It need not return anything if its reply has no required field. */
 export type Handler<Request, Response> = (request: Request, context: HandlerContext) => Reply<Response> | Promise<Reply<Response>>;
+/** Like `Handler`, for a function that relies on `asUser`. */
+export type EndpointHandler<Request, Response> = (request: Request, context: EndpointContext) => Reply<Response> | Promise<Reply<Response>>;
 type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
 
 /** The async generator behind an endpoint with `stream`. The signal aborts when the reader has left. */
 export type StreamHandler<Request, Item> = (
   request: Request,
-  context: HandlerContext & { readonly signal: AbortSignal },
+  context: EndpointContext & { readonly signal: AbortSignal },
 ) => AsyncIterable<Item> | Promise<AsyncIterable<Item>>;
 
 type ChangeOp = "create" | "update" | "delete";
@@ -36,7 +44,7 @@ export type RecordChange<Row, Op extends ChangeOp = ChangeOp> = {
 } & (Op extends "create" ? { op: Op; old?: undefined } : { op: Op; old: Row });
 
 /** The function behind an endpoint with `on`. It has no user, so the calls of `asUser` fail. */
-export type TriggerHandler<Row, Op extends ChangeOp = ChangeOp> = (change: RecordChange<Row, Op>, context: HandlerContext) => unknown;
+export type TriggerHandler<Row, Op extends ChangeOp = ChangeOp> = (change: RecordChange<Row, Op>, context: EndpointContext) => unknown;
 
 type Call<Request, Options, Result> = Record<never, never> extends Request
   ? (request?: Request, options?: Options) => Result

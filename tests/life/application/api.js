@@ -1,6 +1,6 @@
 import { begin, line, write } from "./shared.js";
 
-/** @type {import("commons-client").Handler<{ n: number }, {}>} */
+/** @type {import("commons-client").EndpointHandler<{ n: number }, {}>} */
 export async function Tip({ n }, { asUser }) {
   await begin("endpoint", n);
   // A retry must still have its user, although the access token of its first attempt has expired.
