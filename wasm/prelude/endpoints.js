@@ -33,8 +33,9 @@ export async function answerEndpoint(exports, body) {
   } catch (/** @type {any} */ error) {
     if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
     // Its text was not written for end users, and may quote what the code has sent.
-    if (innerRefusals.has(error)) return refuse(error.reason, caller === null ? error.detail : error.reason);
-    throw error;
+    if (!innerRefusals.has(error)) throw error;
+    const retryAfterMs = error.reason === "limit_reached" ? error.retry_after_ms : undefined;
+    return refuse(error.reason, caller === null ? error.detail : error.reason, { retryAfterMs });
   }
 }
 

@@ -201,6 +201,19 @@ function parseReply(service, endpoint, reply) {
  */
 export const innerRefusals = new WeakSet();
 
+/** The errors of `asUser` that say that the user's session has ended. @type {WeakSet<object>} */
+export const signOuts = new WeakSet();
+
+/** Adds an error to the sets above, and returns it. @param {any} error @param {string} prefix @param {string} service */
+function classified(error, prefix, service) {
+  const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
+  const isOfActor = service === "actor" && error.id === "actor.call";
+  if (isRefusal && (isOfActor || (prefix && [403, 404].includes(error.code)))) innerRefusals.add(error);
+  if (prefix && error.reason === "limit_reached") innerRefusals.add(error);
+  if (prefix && error.code === 401 && !isRefusal && error.reason !== "sign_in_required") signOuts.add(error);
+  return error;
+}
+
 /** Returns a function that makes calls. @param {string} prefix Tells the host as whom, unless that is the account. */
 export function callWith(prefix) {
   /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
@@ -209,11 +222,7 @@ export function callWith(prefix) {
     const json = jsonOf(keepUndefined(service, endpoint, body, edition));
     const reply = await request("call", [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
     if (!reply.error) return parseReply(service, endpoint, reply);
-    const error = failure(reply.error);
-    const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
-    const isOfActor = service === "actor" && error.id === "actor.call";
-    if (isRefusal && (isOfActor || (prefix && [403, 404].includes(error.code)))) innerRefusals.add(error);
-    throw error;
+    throw classified(failure(reply.error), prefix, service);
   };
 }
 
@@ -233,7 +242,9 @@ export function streamWith(prefix) {
       const json = jsonOf(keepUndefined(service, endpoint, body, edition));
       /** @type {any[]} */
       const signals = [options.signal, closesStreams].filter(Boolean);
-      const opened = new HostStream(signals.length > 1 ? Signals.any(signals) : signals[0], failureOf(service, endpoint));
+      const signal = signals.length > 1 ? Signals.any(signals) : signals[0];
+      const failure = failureOf(service, endpoint);
+      const opened = new HostStream(signal, (fields) => classified(failure(fields), prefix, service));
       await opened.open(() => send("open", [opened.id, prefix + wellFormed(service), wellFormed(endpoint)], json));
       /** @param {ReadableStreamDefaultController<unknown>} controller */
       const pull = async (controller) => {
