@@ -71,8 +71,10 @@ for (const [key, options] of Object.entries({ "broken socket": { WebSocket: Brea
   assert.equal(await cached(`${key} began`), "1");
 }
 
-assert.deepEqual(await (await member()).service("desk-api").collect(), { items: ["Hello", "", 1, 2] });
+assert.deepEqual(await (await member()).service("desk-api").collect(), { items: ["Hello", "", "is_stream"] });
+assert.equal((await owner.cache.get({ key: "retriable began" })).value, "");
 const api = owner.service("desk-api");
+assert.deepEqual(await read(api.passOn()), [1, 2]);
 const first = async (opening) => (await opening).next();
 await assert.rejects(first(api.plain()), /must be an async generator/);
 await assert.rejects(first(api.count({ to: 0, end: "misfit" })), /does not fit its schema/);

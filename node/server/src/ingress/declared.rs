@@ -2,7 +2,7 @@
 //!
 //! The handler validates the request and the reply. Both pass through the ingress as JSON text.
 
-use super::{ResolvedEndpoint, json};
+use super::{Operation, ResolvedEndpoint, json};
 use crate::accounts::callable;
 use crate::accounts::installations::{Installed, runs_main};
 use crate::described;
@@ -18,6 +18,7 @@ use std::sync::{Arc, LazyLock};
 use wire::coerce::Coercer;
 use wire::endpoint::{TextCodec, decode, encode};
 use wire::error::reasons;
+use wire::rpc::RequestId;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind, Reason};
 
@@ -60,6 +61,21 @@ pub(super) fn refuse_as_stream() -> Error {
     IS_STREAM.refuse(
         "this endpoint is a stream, which runs each time it is opened: open it as a stream, without a request id",
     )
+}
+
+/// Returns the request id to send for a call of deployed code. A stream takes none, so code that may be retried can open
+/// only one that reads.
+pub(super) fn request_id_for(operation: &Operation, of_code: RequestId) -> Result<RequestId, Error> {
+    let Some(stream) = operation.declared().filter(|declared| declared.declaration().stream) else {
+        return Ok(of_code);
+    };
+    if of_code == RequestId::None || stream.declaration().reads {
+        return Ok(RequestId::None);
+    }
+    Err(IS_STREAM.refuse(
+        "a retry of this code would repeat the stream's writes: declare the stream with reads = true, or open it from \
+         the handler of another stream",
+    ))
 }
 
 /// Returns the handler under the id that its errors get.

@@ -3,10 +3,12 @@
 use super::GuestHost;
 use crate::engine::StreamCall;
 use crate::gateway::GuestCall;
+use crate::resources::gateway;
 use crate::streams::{Reply, closed};
 use futures::FutureExt;
 use sdk::{EndUser, Reason, Result};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 
 const NO_USER: Reason = Reason::forbidden("no_user");
 /// The runtime of scripts puts this before the name of the service in a call of `asUser`.
@@ -28,6 +30,15 @@ impl GuestHost<'_, '_> {
         }
         let mut call = self.call_of(service, endpoint, json);
         call.guest.push_str(LABEL_SUFFIX);
+        Ok(call)
+    }
+
+    /// Builds the call that opens a stream. For a declared stream, its request id shows that the code may be retried.
+    pub(super) fn requested_stream(&self, service: &str, endpoint: &str, json: String) -> Result<GuestCall> {
+        let mut call = self.requested_call(service, endpoint, json)?;
+        if gateway(self.cx)?.endpoint(&call.service, endpoint).is_some_and(|found| found.has(Property::RunsPackage)) {
+            call.request_id.clone_from(&self.context.request_id);
+        }
         Ok(call)
     }
 

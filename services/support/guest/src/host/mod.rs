@@ -352,7 +352,7 @@ impl GuestHost<'_, '_> {
             (StreamCall::Open { service, endpoint, json }, None) => {
                 self.count()?;
                 self.effects.lock().pass.add(Entry::Incomplete);
-                let (gateway, call) = (gateway(self.cx)?, self.requested_call(&service, &endpoint, json)?);
+                let (gateway, call) = (gateway(self.cx)?, self.requested_stream(&service, &endpoint, json)?);
                 self.warn_of_ignored(&format!("{}.{endpoint}", call.service), &gateway.ignored_fields(&call));
                 let opening = match self.user_of(&call) {
                     Some(user) => gateway.stream_for(user, self.settings.sender()?, call),

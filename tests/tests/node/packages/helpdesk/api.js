@@ -59,6 +59,8 @@ export const Plain = () => ({});
 export async function Collect(_, { asUser }) {
   const items = [];
   for await (const { text } of await asUser.service("the-inbox").greet()) items.push(text);
-  for await (const { n } of await commons.service("desk-api").count({ to: 2 })) items.push(n);
+  items.push((await settled(commons.service("desk-api").count({ to: 2, key: "retriable" }))).reason);
   return { items };
 }
+
+export const PassOn = () => commons.service("desk-api").count({ to: 2 });

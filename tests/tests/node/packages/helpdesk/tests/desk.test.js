@@ -17,7 +17,7 @@ export async function aWriteAsTheUserHappensOnceAndObeysTheRules(t) {
 export const aStreamShowsWhatItsUserMaySeeUntilTheyAreSuspended = (t) =>
   t.withoutFaults(async () => {
     const api = t.as(await t.createUser("ann")).service("desk-api");
-    t.equal(await api.collect(), { items: ["Hello", "ann@example.com", 1, 2] });
+    t.equal(await api.collect(), { items: ["Hello", "ann@example.com", "is_stream"] });
     await t.rejects(api.count({ to: 0, end: "refuse" }), "enough");
     const items = await api.watch({ key: "news" });
     await t.settle();
