@@ -7,7 +7,7 @@ use sdk::Service;
 use std::collections::BTreeSet;
 
 const REPORTED: [Risk; 3] = [Risk::Credentials, Risk::Money, Risk::Definitions];
-/// A longer list of endpoints is shown as their services.
+/// A longer list of endpoints is shown as their services, if they have several.
 const ENDPOINTS_SHOWN: usize = 6;
 
 /// Returns one warning for each risk of the endpoints that `scopes` allow. `holder` is the subject of the sentences.
@@ -18,8 +18,9 @@ pub fn warnings(holder: &str, scopes: &[String]) -> Vec<String> {
     let warning = |risk: Risk| {
         let risky = allowed.iter().filter(|endpoint| risk.applies_to(endpoint));
         let mut names: BTreeSet<_> = risky.clone().map(|it| format!("{}.{}", it.service, it.public_name())).collect();
-        if names.len() > ENDPOINTS_SHOWN {
-            names = risky.map(|endpoint| endpoint.service.to_string()).collect();
+        let services: BTreeSet<_> = risky.map(|endpoint| endpoint.service.to_string()).collect();
+        if names.len() > ENDPOINTS_SHOWN && services.len() > 1 {
+            names = services;
         }
         let names = Vec::from_iter(names).join(", ");
         (!names.is_empty()).then(|| format!("warning: {holder} can {} through {names}", risk.phrase()))

@@ -60,6 +60,10 @@ async fn view_refuses_the_reads_that_reveal_spend_or_contact() -> Result<()> {
     {
         assert!(created.err.contains(text), "{created:?}");
     }
+    let created = create("package,a-b:serve")?;
+    for text in ["the secrets of every installation", "the secrets of a-b"] {
+        assert!(created.err.contains(text), "{created:?}");
+    }
     let created = create("*:view,cache")?;
     assert!(created.code == Some(0) && !created.err.contains("warning"), "{created:?}");
     node.check_no_panic()

@@ -63,9 +63,19 @@ async fn warn_of_unknown_installations(target: &ConnectArgs, scopes: &[String]) 
     Ok(())
 }
 
+/// Returns the installations whose own services a scope reaches. No endpoint's properties show this.
+fn opened_by(scope: &str) -> Option<&str> {
+    let opens_all = scope.trim_end_matches(":*") == <service_package::PrepareRequest as wire::Request>::SERVICE;
+    if opens_all { Some("every installation") } else { scope.strip_suffix(":serve") }
+}
+
 fn warn_of_exposure(scopes: &[String]) {
     exposure::warnings("this token", scopes).iter().for_each(|warning| output::remark(warning));
     for scope in scopes {
+        if let Some(installation) = opened_by(scope) {
+            let what = format!("it reads the secrets of {installation}, including those that you have given it");
+            output::remark(&format!("warning: this token can reveal credentials: {what}"));
+        }
         if let Some(service) = scope.strip_suffix(":read")
             && !exposure::warnings(scope, std::slice::from_ref(scope)).is_empty()
         {
