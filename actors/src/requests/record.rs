@@ -109,6 +109,12 @@ impl Record {
         match subject.kind {
             // Code builds these names from its data.
             Kind::Step | Kind::Event => record.set(Field::Name, &super::redact(subject.name)),
+            // A fetch is named like `GET example.com`.
+            Kind::Fetch => {
+                let (method, host) = subject.name.split_once(' ').unwrap_or(("", subject.name));
+                record.set(Field::Method, method);
+                record.set(Field::Name, host);
+            }
             _ => record.set(Field::Name, subject.name),
         }
         record.set(Field::Key, subject.key);

@@ -223,16 +223,18 @@ fn standard_attributes(span: &SpanInfo, kind: u8) -> Vec<Value> {
     let mut all = vec![];
     if let Some(method) = detail(span, "method") {
         all.push(attribute("http.request.method", if METHODS.contains(&method) { method } else { "_OTHER" }));
-        all.extend(detail(span, "path").map(|path| attribute("url.path", path)));
-        all.extend(detail(span, "route").map(|route| attribute("http.route", route)));
-        all.extend(status);
-    } else if kind == KIND_CLIENT {
+    }
+    if kind == KIND_CLIENT {
         if let Some(server) = detail(span, "name").and_then(|name| name.parse::<Authority>().ok()) {
             all.push(attribute("server.address", server.host().trim_matches(['[', ']'])));
             all.extend(server.port().map(|port| integer("server.port", port.as_str())));
         }
         // A fetch with an error got no response.
         all.extend(status.filter(|_| span.error.is_empty()));
+    } else if detail(span, "method").is_some() {
+        all.extend(detail(span, "path").map(|path| attribute("url.path", path)));
+        all.extend(detail(span, "route").map(|route| attribute("http.route", route)));
+        all.extend(status);
     } else if let (KIND_SERVER, Some((service, endpoint))) = (kind, span.name.rsplit_once('.')) {
         all.push(attribute("rpc.system", "commons"));
         all.push(attribute("rpc.service", service));

@@ -14,15 +14,16 @@ pub fn of_code<'a>(cx: &'a Cx, label: &'a str) -> Option<Span<'a>> {
     Some(cx.span(trace::current(), Subject { kind: Kind::Code, service, target, ..Subject::default() }))
 }
 
-/// Starts a fetch with `send`, in a span that names only its host and ends with the head of the response.
+/// Starts a fetch with `send`, in a span that names only its method and host, and ends with the head of the response.
 pub fn fetch<'a>(
     cx: &'a Cx,
-    host: String,
+    method_and_host: String,
     mut fetch: Fetch,
     send: impl FnOnce(Fetch) -> BoxFuture<'a, Result<Streamed>> + Send + 'a,
 ) -> BoxFuture<'a, Result<Streamed>> {
     Box::pin(async move {
-        let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &host, ..Subject::default() });
+        let span =
+            cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &method_and_host, ..Subject::default() });
         propagate(cx, &span, &mut fetch.headers);
         let opened = send(fetch).await;
         span.end(opened.as_ref().map(|opened| opened.head.status), &[]);

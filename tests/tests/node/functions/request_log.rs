@@ -89,6 +89,7 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
         let query = below(&trace, &["db.Read"]).context("no query")?;
         assert_eq!([&query["table"], &query["rows"]], ["orders", "3"]);
         assert_eq!(below(&trace, &[&host]).context("no fetch")?["code"], 200);
+        assert_eq!(below(&trace, &[&host]).context("no fetch")?["method"], "GET");
         assert_eq!(below(&trace, &[]).context("no code")?["logs"][0]["text"], "private-line");
         assert!(message["code"] == 500 && message["logs"].to_string().contains(".js:2:"), "{message}");
         assert!(!trace.to_string().contains("canary") && !trace.to_string().contains("echo"), "{trace}");

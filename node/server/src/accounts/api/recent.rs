@@ -164,7 +164,7 @@ wire::api_types! {
         pub target: String,
         /// The actor's key or the run's id. It needs the same scope as `logs`.
         pub key: String,
-        /// The HTTP method of a visit to an app or a function.
+        /// The HTTP method of a visit or a fetch.
         pub method: String,
         /// The path of a visit, without its query. A part that looks like a secret is replaced with `*`.
         pub path: String,

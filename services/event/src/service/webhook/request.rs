@@ -89,8 +89,8 @@ async fn send(cx: &Cx, signed: SignResponse) -> Result<Fetched> {
     let SignResponse { url, headers, body } = signed;
     let headers = headers.into_iter().collect();
     let mut fetch = Fetch { headers, timeout: TIMEOUT, max_body: DRAINED_BYTES_MAX, ..Fetch::post(url, body) };
-    let host = Url::parse(&fetch.url).map(|url| url.authority()).unwrap_or_default();
-    let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &host, ..Subject::default() });
+    let name = Url::parse(&fetch.url).map(|url| format!("POST {}", url.authority())).unwrap_or_default();
+    let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &name, ..Subject::default() });
     span.propagate(&mut fetch.headers);
     let reply = cx.open(fetch, FetchOptions::default().redirects(Redirects::Return)).await;
     span.end(reply.as_ref().map(|reply| reply.head.status), &[]);

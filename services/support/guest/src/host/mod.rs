@@ -292,9 +292,9 @@ impl GuestHost<'_, '_> {
         let (fetch, options) = self.fetch_of(request, follows_redirects);
         let send = move || {
             let url = fetch.check_with(&options)?;
-            let (host, url) = (url.authority(), url.to_string());
+            let (name, url) = (format!("{} {}", options.method_name(&fetch), url.authority()), url.to_string());
             let max_body = if stream.is_some() { fetch.max_body } else { self.settings.limits().body_bytes };
-            let opening = spans::fetch(self.cx, host, Fetch { max_body, ..fetch }, move |fetch| {
+            let opening = spans::fetch(self.cx, name, Fetch { max_body, ..fetch }, move |fetch| {
                 let open = move |options| self.cx.open(fetch, options).boxed();
                 self.fetches.connections.open(self.cx, options, open).boxed()
             });
@@ -340,10 +340,10 @@ impl GuestHost<'_, '_> {
                 let length = length.and_then(|header| header.value.parse().ok());
                 let (fetch, mut options) = self.fetch_of(request, follows_redirects);
                 let url = fetch.check_with(&options)?;
-                let (host, url) = (url.authority(), url.to_string());
+                let (name, url) = (format!("{} {}", options.method_name(&fetch), url.authority()), url.to_string());
                 options.account = Some(self.cx.account());
                 let (gateway, body) = (gateway(self.cx)?, self.streams.upload(stream)?);
-                let opening = spans::fetch(self.cx, host, fetch, move |fetch| {
+                let opening = spans::fetch(self.cx, name, fetch, move |fetch| {
                     let open = move |options| gateway.upload(fetch, options, body, length);
                     self.fetches.connections.open(self.cx, options, open).boxed()
                 });
