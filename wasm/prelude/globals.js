@@ -11,7 +11,6 @@ import { PromiseRejectionEvent, eventHandler, fire, globalTarget, reportError } 
 import { Headers, Request, Response } from "./fetch.js";
 import { FormData } from "./form.js";
 import { elapsed } from "./host.js";
-import "./immediate.js";
 import { Intl } from "./intl.js";
 import { CryptoKey } from "./keys.js";
 import { MessageChannel, MessagePort } from "./messages.js";

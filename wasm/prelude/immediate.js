@@ -11,13 +11,7 @@ export const clearImmediate = (id) => clearTimeout(id);
 const promised = (value) => new Promise((resolve) => setImmediate(resolve, value));
 Reflect.set(setImmediate, Symbol.for("nodejs.util.promisify.custom"), promised);
 
-// The edition is not known yet, and a script may assign its own functions.
-for (const [name, own] of Object.entries({ setImmediate, clearImmediate })) {
-  Object.defineProperty(globalThis, name, {
-    get: () => (rules().hasImmediates ? own : undefined),
-    set(value) {
-      Object.defineProperty(globalThis, name, { value, writable: true, enumerable: true });
-    },
-    configurable: true,
-  });
+/** Runs before a script that mentions them. In edition 2026, even `"setImmediate" in globalThis` must stay false. */
+export function defineImmediates() {
+  if (rules().hasImmediates) Object.assign(globalThis, { setImmediate, clearImmediate });
 }

@@ -41,7 +41,7 @@ async fn the_modules_of_node_give_its_results_or_throw() -> Result<()> {
     let errors: Vec<String> = serde_json::from_value(http.invoke("attempt", json!({})).await?["errors"].clone())?;
     assert!(errors.len() == 10 && errors.iter().all(|error| error.contains("is not supported")), "{errors:?}");
 
-    let defers = "globalThis.setImmediate ??= (run) => run('own');
+    let defers = "if (!('setImmediate' in globalThis)) globalThis.setImmediate = (run) => run('own');
         export const defers = async () => ({ by: await new Promise((resolve) => setImmediate(resolve, 'engine')) })";
     for (edition, expected) in [(2026, "own"), (2027, "engine")] {
         let name = format!("defers-{edition}");

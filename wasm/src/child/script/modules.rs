@@ -70,6 +70,9 @@ pub fn mark_assignments(script: &str) -> Option<String> {
 /// Returns the module that must run before a script. It is empty for most scripts.
 pub fn preparation(script: &str, marked_bytecode: &[u8]) -> String {
     let mut module = if reads_last_match(script) { RECORD_MATCHES.to_string() } else { String::new() };
+    if script.contains("setImmediate") || script.contains("clearImmediate") {
+        module += r#"import { defineImmediates } from "./immediate.js"; defineImmediates();"#;
+    }
     let text = String::from_utf8_lossy(marked_bytecode);
     let in_code = text.match_indices(MARKER).filter(|(at, _)| !text[..*at].ends_with('.'));
     let names: BTreeSet<&str> = in_code.filter_map(|(at, _)| text[at + MARKER.len()..].split('_').next()).collect();
