@@ -140,6 +140,7 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
     let source = "export default { async fetch(request, env) {
         if (request.url.endsWith('/relay')) return fetch(env.OTHER + '/healthz');
         if (request.url.endsWith('/form')) return new Response('<form>', { headers: { 'content-type': 'text/html' } });
+        if (request.url.endsWith('/login')) return new Response('<form><input>', { headers: { 'content-type': 'text/html' } });
         const headers = { 'content-type': 'text/javascript', 'set-cookie': 'a=1', 'content-security-policy': '', 'x-own': 'yes' };
         const seen = [request.method, request.url, await request.text(), ...['cookie', 'authorization', 'commons-trigger'].map((name) => request.headers.get(name))];
         return new Response(JSON.stringify(seen), { status: 418, headers }) } }";
@@ -159,6 +160,8 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
     let form = http.visit("/fn/page/form", &[]).await?;
     let policy = form.header("content-security-policy").context("no CSP header")?;
     assert!(policy.starts_with("sandbox allow-forms; default-src 'none';") && policy.ends_with("form-action 'self'"));
+    let login = http.visit("/fn/page/login", &[]).await?;
+    assert!(login.header("content-security-policy").context("no CSP header")?.starts_with("sandbox;"));
     node.check_no_panic()
 }
 

@@ -3,16 +3,20 @@
 //!
 //! Content that is opened directly is sandboxed: it runs no script, submits no form and has an origin of its own. On
 //! the node's origin, nothing is served with a script type, which `script-src 'self'` would let into a page, and no
-//! document is displayed that could pass for one of the node's pages. Only a function's page may submit a form.
+//! document is displayed that could pass for one of the node's pages. A function's page is displayed, and may submit a
+//! form if nothing can be typed into it.
 
 use super::Origin;
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::Response;
 
 const POLICY: &str =
     "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'self' 'unsafe-inline'";
 /// A form's request has no authority on the node: it carries no token, and its `Origin` is `null`.
 const POLICY_WITH_FORMS: &str = "sandbox allow-forms; default-src 'none'; img-src 'self' data:; media-src 'self'; \
     style-src 'self' 'unsafe-inline'; form-action 'self'";
+/// The elements that take input, and those that can hold another document, whose markup may be escaped.
+const FIELDS_AND_FRAMES: &[&str] = &["<input", "<textarea", "<select", "<iframe", "<frame", "<object", "<embed"];
 const UNKNOWN: &str = "application/octet-stream";
 
 pub fn add_security_headers(headers: &mut HeaderMap) {
@@ -23,11 +27,29 @@ pub fn add_security_headers(headers: &mut HeaderMap) {
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
 }
 
-/// Works like [`add_security_headers`], but lets an HTML page submit forms to the host that has served it.
-pub fn add_headers_of_function(headers: &mut HeaderMap) {
+/// Marks a response whose whole body has a form, but no field. Its buttons learn no more of a visitor than links do, so
+/// it cannot collect a token by imitating the console.
+#[derive(Clone)]
+pub struct OnlyButtons;
+
+impl OnlyButtons {
+    pub fn find(body: &[u8]) -> Option<OnlyButtons> {
+        // The byte order mark of UTF-16 would override the declared charset. It is not valid UTF-8.
+        let html = std::str::from_utf8(body).ok().filter(|html| html.contains("<form"))?.to_ascii_lowercase();
+        FIELDS_AND_FRAMES.iter().all(|tag| !html.contains(*tag)).then_some(OnlyButtons)
+    }
+}
+
+/// Works like [`add_security_headers`], but lets a page with [`OnlyButtons`] submit forms to the host that has served it.
+pub fn add_headers_of_function(response: &mut Response) {
+    // A cache applies the headers of a 206 or a 304 to a body that it has stored earlier.
+    let is_checked = response.status() == StatusCode::OK && response.extensions().get::<OnlyButtons>().is_some();
+    let headers = response.headers_mut();
     add_security_headers(headers);
-    if headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html;")) {
+    let is_html = headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html;"));
+    if is_checked && is_html && !headers.contains_key(header::CONTENT_ENCODING) {
         headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY_WITH_FORMS));
+        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     }
 }
 
@@ -56,6 +78,21 @@ pub fn describe(declared: &str, origin: Origin) -> (String, &'static str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_page_with_a_field_or_a_frame_submits_no_form() {
+        assert!(OnlyButtons::find(b"<form method=post><button name=a value=b>Yes</button></form>").is_some());
+        let pages: [&[u8]; 5] = [
+            b"<p>No form",
+            b"<form><InPut/type=password>",
+            b"<textarea form=a></textarea><form id=a>",
+            b"<form><iframe srcdoc='&lt;input>'>",
+            b"\xff\xfe<form><\0i\0n\0p\0u\0t\0>\0",
+        ];
+        for page in pages {
+            assert!(OnlyButtons::find(page).is_none(), "{}", page.escape_ascii());
+        }
+    }
 
     #[test]
     fn only_passive_content_is_shown_inline_on_the_nodes_origin() {

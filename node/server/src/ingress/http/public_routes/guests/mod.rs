@@ -144,7 +144,7 @@ pub(super) async fn answer(ingress: Arc<IngressState>, target: Target, parts: Pa
         Origin::Node if target.route.serve.endpoint.has(Property::ServesSites) => {
             sandboxing::add_security_headers(response.headers_mut())
         }
-        Origin::Node => sandboxing::add_headers_of_function(response.headers_mut()),
+        Origin::Node => sandboxing::add_headers_of_function(&mut response),
         Origin::Route => {
             response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
             // This keeps two apps from joining their origins through `document.domain`.
@@ -250,6 +250,7 @@ async fn serve(
     }
     let (mut served, streamed) = visited.map_err(|failed| failed.error)?;
     let stored = served.stored.take().zip(route.content.clone());
+    let buttons = if *origin == Origin::Node { sandboxing::OnlyButtons::find(&served.body.0) } else { None };
     let mut response = response::of(served, *origin)?;
     if let Some((span, read)) = stored {
         response.headers_mut().insert(header::CONTENT_LENGTH, span.bytes.into());
@@ -258,6 +259,8 @@ async fn serve(
         // By default nginx buffers a response.
         response.headers_mut().entry("x-accel-buffering").or_insert(HeaderValue::from_static("no"));
         *response.body_mut() = body;
+    } else if let Some(buttons) = buttons {
+        response.extensions_mut().insert(buttons);
     }
     Ok(response)
 }
