@@ -24,6 +24,8 @@ pub struct Policy {
     pub links_keep_passwords: bool,
     /// An end user must have proved their address to add a second factor.
     pub enrolment_needs_proof: bool,
+    /// One visitor gets only a share of the allowance of sign-in mail.
+    pub limits_visitors_mail: bool,
 }
 
 impl Policy {
@@ -40,6 +42,7 @@ impl Policy {
             session_secs_max: given(options.max_session_seconds).or(default_max),
             rotates_session_ids: since_2027 && options.sliding_sessions,
             link_secs: if since_2027 { LINK_SECS_2027 } else { LINK_SECS_2026 },
+            limits_visitors_mail: since_2027,
             links_keep_passwords: since_2027,
             enrolment_needs_proof: since_2027 || options.require_second_factor,
         }

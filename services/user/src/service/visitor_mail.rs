@@ -1,5 +1,7 @@
 //! The mails that an end user asks for.
 
+use super::options;
+use super::policy::Policy;
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace::{self, Subject};
@@ -27,11 +29,16 @@ pub async fn send_password_reset(cx: Cx, user: EndUser, req: SendPasswordResetEm
     }
     let subject = Subject { service: "user", target: "password_reset", ..Subject::default() };
     let line = format!("hidden from the visitor: {}", error.detail);
-    cx.span(trace::current(), subject).end(Err(&error), &[("error".into(), line)]);
+    // The log neither keeps nor lists a request for the sake of a span with a 4xx status.
+    let failure = MAIL_NOT_SENT.because(error.detail);
+    cx.span(trace::current(), subject).end(Err(&failure), &[("error".into(), line)]);
     Ok(Done {})
 }
 
 async fn admit(cx: &Cx, user: &EndUser) -> Result<()> {
+    if !Policy::of(&options::load_unnumbered(cx).await?).limits_visitors_mail {
+        return Ok(());
+    }
     let Some(wait_ms) = service_email::count_visitor(cx, &user.ip).await? else { return Ok(()) };
     Err(TOO_MANY_MAILS.because("too many mails were requested from your network in this hour").retry_after_ms(wait_ms))
 }
