@@ -12,10 +12,10 @@ mod service;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-#[doc(hidden)]
-pub use service::count_visitor;
-#[cfg(feature = "implementation")]
 pub use service::{Fallback, Route, route, service, with_fallback};
+#[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub use service::{count_visitor, has_sign_in_settings};
 
 /// What the tests need of the implementation. It can change in any release.
 #[cfg(feature = "implementation")]

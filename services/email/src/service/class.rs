@@ -1,9 +1,11 @@
 //! The classes of mail. Each has an allowance of its own, so that an announcement cannot hold up a receipt, and neither
 //! can hold up a password reset.
 
+use super::senders::Senders;
 use crate::api::SendRequest;
 use sdk::provider::Allowance;
 use sdk::settings::Setting;
+use sdk::{Cx, Result};
 use service_support_delivery::Attempts;
 use std::time::Duration;
 
@@ -21,8 +23,8 @@ static SIGN_IN_PER_HOUR: Setting = Setting::number(
 );
 static SUBSCRIBED_PER_HOUR: Setting = Setting::number(
     "email.subscribed_per_hour",
-    "The most mails with an `unsubscribe_url` that one account may send in an hour. The default is the value of \
-     `email.per_hour`.",
+    "The most mails with an `unsubscribe_url` that one account may send in an hour. Without it, they count towards \
+     `email.per_hour` if that is set, and otherwise have their own 100.",
 );
 
 static TRANSACTIONAL: Allowance = Allowance::per(HOUR, "email", &PER_HOUR);
@@ -57,6 +59,14 @@ impl Class {
         }
     }
 
+    /// Counts recipients. An operator's `email.per_hour` has always limited all of `email.Send`, so it also covers
+    /// subscribed mail until that has a limit of its own.
+    pub async fn spend(self, cx: &Cx, recipients: u64) -> Result<()> {
+        let is_shared = self == Class::Subscribed && is_set(cx, &PER_HOUR)? && !is_set(cx, &SUBSCRIBED_PER_HOUR)?;
+        let allowance = if is_shared { &TRANSACTIONAL } else { self.allowance() };
+        allowance.spend(cx, recipients).await
+    }
+
     pub fn allowance(self) -> &'static Allowance {
         match self {
             Class::SignIn => &SIGN_IN,
@@ -64,4 +74,14 @@ impl Class {
             Class::Subscribed => &SUBSCRIBED,
         }
     }
+}
+
+/// Returns whether the operator has set an allowance for sign-in mail, or senders for the calling account. Then `user`
+/// sends through this service even if only the node's flags name the provider.
+pub fn has_sign_in_settings(cx: &Cx) -> Result<bool> {
+    Ok(is_set(cx, &SIGN_IN_PER_HOUR)? || Senders::load(cx, "")?.has_own())
+}
+
+fn is_set(cx: &Cx, setting: &'static Setting) -> Result<bool> {
+    Ok(cx.settings().configured(setting)?.is_some())
 }

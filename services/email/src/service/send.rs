@@ -123,7 +123,7 @@ fn one_line(field: &str, text: &str) -> Result<()> {
 
 async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> Result<Record> {
     inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
-    Class::of(mail, attempts).allowance().spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
+    Class::of(mail, attempts).spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
     let to = address::split(&mail.to).1.to_string();
     // A node of release 0.1.1 may deliver the mail, and it cannot parse addresses that include a name.
     let unnamed = (!cx.is_active(Format::V5)).then(|| without_names(mail.clone()));

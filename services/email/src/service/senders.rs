@@ -58,6 +58,10 @@ impl Senders {
         Ok(Senders { own: own.filter_map(|entry| Entry::parse(entry).ok()).collect(), shared: shared.into() })
     }
 
+    pub fn has_own(&self) -> bool {
+        !self.own.is_empty()
+    }
+
     /// Returns the sender of a mail. Unless `from` has one of these addresses, all of it is the name.
     pub fn choose(&self, from: &str, class: Class) -> Sender {
         self.find(from).unwrap_or_else(|| {

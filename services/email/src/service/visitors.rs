@@ -3,7 +3,7 @@
 //! The visitors of one network may ask for half of what is left in the hour. Their requests are counted, and not the
 //! mails that result, so that a request for an unknown address costs as much as one for a user's address.
 
-use super::class::Class;
+use super::class::{Class, has_sign_in_settings};
 use super::provider::{Route, route};
 use crate::api::*;
 use core::net::{IpAddr, Ipv6Addr};
@@ -23,8 +23,11 @@ pub static SHARES: Table<(String, u64), u64> = Table::new("visitor_shares").expi
 /// until the next hour.
 pub async fn count_visitor(cx: &Cx, ip: &str) -> Result<Option<u32>> {
     let Ok(ip) = ip.parse::<IpAddr>() else { return Ok(None) };
-    if matches!(route(cx)?, None | Some(Route::Outbox)) {
-        // Then `user` does not send through this service, and has no allowance.
+    let has_allowance = match route(cx)? {
+        Some(route) => route != Route::Outbox,
+        None => has_sign_in_settings(cx)?,
+    };
+    if !has_allowance {
         return Ok(None);
     }
     let limit = Class::SignIn.allowance().limit(cx)?.min(ALLOWANCE_MAX.into());

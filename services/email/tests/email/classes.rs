@@ -29,10 +29,10 @@ fn each_class_has_its_own_allowance() {
     let (on, _) = with_smtp();
     let sent = || CLASSES.map(|class| (0..9).filter(|_| send(&on, class, "Shop").is_ok()).count());
     on.configure("email.per_hour", "2");
-    assert_eq!(sent(), [2, 2, 2]);
+    assert_eq!(sent(), [2, 2, 0], "the limit of the operator covers all of email.Send");
     on.configure("email.sign_in_per_hour", "3");
     on.configure("email.subscribed_per_hour", "5");
-    assert_eq!(sent(), [1, 0, 3]);
+    assert_eq!(sent(), [1, 0, 5]);
     let error = send(&on, "subscribed", "Shop").unwrap_err();
     assert!(error.is(&ALLOWANCE_USED) && error.detail.contains("email.subscribed_per_hour"), "{error}");
 }

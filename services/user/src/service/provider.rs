@@ -1,5 +1,5 @@
-//! Sends outgoing mail through the `email` service if the cluster's settings name a provider, and otherwise through the
-//! provider of `commons start --mail`.
+//! Sends outgoing mail through the `email` service if the cluster's settings name a provider, senders or an allowance,
+//! and otherwise through the provider of `commons start --mail`.
 
 use super::email;
 use crate::api::{internal::KeepRequest, *};
@@ -48,6 +48,11 @@ impl MailProvider {
         match (route, self) {
             (Some(Route::Outbox), _) | (None, MailProvider::Outbox) => Ok(Destination::Outbox),
             (Some(_), _) => Ok(Destination::EmailService),
+            (None, MailProvider::SendGrid { .. })
+                if cx.is_active(sdk::Format::V7) && service_email::has_sign_in_settings(cx)? =>
+            {
+                Ok(Destination::EmailService)
+            }
             (None, MailProvider::SendGrid { url, key, from }) => Ok(Destination::SendGrid { url, key, from }),
             (None, MailProvider::None) => Err(MAIL_NOT_CONFIGURED.because(
                 "mail not sent: no provider is configured. Run `commons config set email.smtp_url`, or start the nodes \
