@@ -5,6 +5,7 @@ use super::{nextest, parts, run_within, under};
 use crate::cargo::{self, Profile};
 use crate::{bench, drill, paths, process, programs};
 use anyhow::{Result, ensure};
+use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The module of the `full` test suite that runs as a separate step.
@@ -67,6 +68,15 @@ pub fn fresh_seeds() -> Result<()> {
 pub fn upgrade() -> Result<()> {
     run_within(15, &mut drill::command(&["upgrade".into()])?)?;
     run_within(15, &mut drill::command(&["upgrade".into(), "--services".into()])?)
+}
+
+/// Upgrades installations of every release's packages.
+pub fn released_packages() -> Result<()> {
+    let node = cargo::build(Profile::Dev, "commons")?;
+    run_within(
+        10,
+        Command::new("python3").args(["-B", "tests/released/packages.py"]).arg(node).current_dir(paths::root()),
+    )
 }
 
 /// Runs the commands of the last release's manual.

@@ -83,6 +83,7 @@ const STEPS: &[Step] = &[
     ("fresh-seeds", Tier::Full, &[], long::fresh_seeds),
     ("upgrade", Tier::Full, &[], long::upgrade),
     ("released-manual", Tier::Full, BLACK_BOX, long::released_manual),
+    ("released-packages", Tier::Full, &[], long::released_packages),
     ("forty-days", Tier::Full, &[], long::forty_days),
     ("life-pairs", Tier::Full, &[apt::CC], || steps::life(90, &["pairs"])),
     ("life-edition", Tier::Full, &[apt::CC], || steps::life(90, &["edition"])),

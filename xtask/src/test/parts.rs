@@ -13,7 +13,7 @@ pub const PARTS: &[(&str, u32, &[&str])] = &[
     ("scenarios", 1, &["simulator", "scenarios", "simulate"]),
     ("schemathesis", 1, &["schemathesis"]),
     ("light-builds", 1, &["light-builds"]),
-    ("first-service", 1, &["first-service", "released-manual"]),
+    ("first-service", 1, &["first-service", "released-manual", "released-packages"]),
     ("mutants", 2, &["mutants"]),
     ("fresh-seeds", 1, &["fresh-seeds"]),
     ("upgrade", 1, &["upgrade"]),

@@ -105,7 +105,7 @@ pub fn doc_tests() -> Result<()> {
 /// Checks the binary against the recorded API, flags, data directories, export, backup and scripts of every release.
 pub fn released() -> Result<()> {
     let node = cargo::build(Profile::Dev, "commons")?;
-    for program in ["tests/released/scripts.py", "tests/released/editions.py", "tests/released/packages.py"] {
+    for program in ["tests/released/scripts.py", "tests/released/editions.py"] {
         run_within(10, Command::new("python3").args(["-B", program]).arg(&node).current_dir(paths::root()))?;
     }
     let mut check = Command::new("python3");
