@@ -184,8 +184,11 @@ export const Relink: Handlers["Relink"] = async ({ user, customer: stripe_id }) 
       if (count > 0 || (owner && owner !== user)) throw new Refusal("customer_taken", "This customer belongs to another user.");
     }
     try {
-      if ((await existsAtStripe(customer)) && (await openSession(customer))) await expireSession(customer);
-      if (isSubscribed((await readStripe(tx, customer)).record)) throw new Refusal("already_subscribed", "The present customer still has a subscription.");
+      if (await existsAtStripe(customer)) {
+        if (await openSession(customer)) await expireSession(customer);
+        if (isSubscribed((await readStripe(tx, customer)).record)) throw new Refusal("already_subscribed", "The present customer still has a subscription.");
+        await unlinkAtStripe(customer);
+      }
     } catch (error) {
       if (!isCustomerMissing(error)) throw error;
     }
@@ -282,7 +285,7 @@ const hasUnknownPrice = (subscriptions: Subscription[], prices: Price[]) =>
 
 const notSubscribed = () => new Refusal("not_subscribed", "This user has no subscription.");
 const beingForgotten = () => new Refusal("being_forgotten", "This user is being deleted.");
-const isCustomerMissing = (error: unknown) => error instanceof Refusal && error.reason === "customer_missing";
+const isCustomerMissing = (error: unknown) => error instanceof Refusal && "reason" in error && error.reason === "customer_missing";
 const newCustomer = (id: string): Customer => ({ id, nonce: crypto.randomUUID(), plan: FREE, status: "none" });
 const isSubscribed = ({ status }: { status: string }) => status !== "none" && !ENDED.includes(status);
 const fromNow = (ms: number) => new Date(Date.now() + ms).toISOString();
@@ -337,9 +340,8 @@ function recover(id: string, { candidate, remembers }: { candidate?: string; rem
     const customer = (await tx.get("customers", id)) ?? newCustomer(id);
     if (customer.stripe_id && (!candidate || candidate === customer.stripe_id)) return false;
     for (const stripe_id of candidate ? [candidate] : await searchCustomers(id)) {
-      const items = (await listSubscriptions({ ...customer, stripe_id })).flatMap(({ items }) => items.data);
       // Other installations and products may share the account at Stripe.
-      if (!(await Promise.all(items.map(({ price }) => tx.get("prices", price.id)))).some(Boolean)) continue;
+      if ((await readStripe(tx, { ...newCustomer(id), stripe_id })).ours.length === 0) continue;
       if (await existsAtStripe(customer)) {
         console.error(`The user ${id} has two customers at Stripe. ${customer.stripe_id} counts, so cancel the subscription of ${stripe_id}.`);
         return false;
@@ -373,8 +375,12 @@ async function forgetAtStripe(tx: Transaction, customer: Customer) {
     else for (const item of items) await stripe("DELETE", `subscription_items/${item.id}`, { proration_behavior: "none" });
   }
   console.warn(`The customer ${customer.stripe_id} stays at Stripe, and goes on paying for other products.`);
-  // Otherwise the next webhook would bring the user back.
-  return stripe("POST", `customers/${customer.stripe_id}`, { "metadata[user]": "" });
+  return unlinkAtStripe(customer);
+}
+
+/** Removes the user's id from the customer, so that `recover` does not link them again. */
+function unlinkAtStripe({ stripe_id }: Customer) {
+  return stripe("POST", `customers/${stripe_id}`, { "metadata[user]": "" });
 }
 
 /** Collects the facts, and returns the decision. */

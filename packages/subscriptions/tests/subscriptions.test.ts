@@ -299,7 +299,7 @@ export async function aCustomerThatARestoreHasLostIsFoundAgain(t: Test) {
   await deliver();
   t.equal(await state(), "free none");
 
-  stripe.change({ items: items("price_pro") });
+  stripe.change({ items: items("price_pro_2028") });
   await t.withoutFaults(() => owner.forgetUser({ user: "ann" }));
   t.equal(stripe.subscriptions.map(({ status }) => status), ["canceled"]);
 }
@@ -435,3 +435,16 @@ export const refreshSearchesOnceForEachUser = (t: Test) =>
     for (let round = 0; round < 3; round++) await ann.refresh();
     t.equal(stripe.searches, 1);
   });
+
+export async function aScheduledSubscriptionEndsAndItsCustomerStaysUnlinked(t: Test) {
+  const { stripe, owner, ann, persist, deliver, checkout } = await open(t);
+  stripe.pay(await t.withoutFaults(() => checkout("max")));
+  stripe.change({ schedule: "sched_1", items: items("price_max_2028") });
+  await persist(() => ann.cancel());
+  t.equal(stripe.subscriptions.map(endOf), ["ends with the period"]);
+
+  stripe.change({ status: "canceled" });
+  await persist(() => owner.relink({ user: "ann", customer: null }));
+  await deliver();
+  await t.rejects(persist(() => ann.portal({ return_url })), "not_subscribed");
+}
