@@ -4,9 +4,11 @@
 
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::{Json, JsonObject, Request, Service};
+use serde_json::json;
+use service_support_guest::rates::LIMIT_REACHED;
 use services::db::*;
 use std::fmt::Debug;
 
@@ -53,7 +55,24 @@ pub async fn run(run: Run) -> Result<(), String> {
     }
     let user =
         |name: &str| User { client: run.client(run.account()), db: &db, user: EndUser::default().id(name.into()) };
-    try_join_all([work(&run, user(USERS[0]), USERS[1]), work(&run, user(USERS[1]), USERS[0])]).await.map(drop)
+    let sharing = try_join_all([work(&run, user(USERS[0]), USERS[1]), work(&run, user(USERS[1]), USERS[0])]);
+    try_join(sharing, use_up_limit(&run, user("cy"))).await.map(drop)
+}
+
+/// A table's limit admits exactly its number of records, however often their writes are retried.
+async fn use_up_limit(run: &Run, me: User<'_>) -> Result<(), String> {
+    let tickets = json!({"rules": {"create": "true"}, "limits": {"create": "3/31d per user"}});
+    let schema = SetSchemaRequest::default().database("desk".into()).tables([("tickets".into(), Json(tickets))].into());
+    must_succeed("the schema", me.client.call(schema).await)?;
+    let create = |n| CreateRequest { table: "desk/tickets".into(), id: String::new(), record: record("cy", n) };
+    for n in 0..3 {
+        me.write(&format!("ticket-{n}"), create(n)).await?;
+        run.pause(600).await;
+    }
+    match me.call("one-too-many", create(3)).await {
+        Err(error) if error.is(&LIMIT_REACHED) => Ok(()),
+        other => violation(format!("a record beyond the limit got {other:?}")),
+    }
 }
 
 fn record(owner: &str, n: i64) -> JsonObject {
