@@ -24,7 +24,7 @@ const PROOF_KEY = "commons.proof";
 const PROVIDER_PARAMETERS = ["state", "code", "error", "error_description", "iss", "session_state"];
 const LINK_PREFIX = "#sign_in=";
 /** After these errors the page can ask the user for more, and call `finishSignIn` again. */
-const REPEATABLE = ["second_factor", "sign_in_again", "password_needed", "too_many_logins", "sign_up_refused", "sign_up_check_failed"];
+const REPEATABLE = ["second_factor", "sign_in_again", "password_needed", "too_many_logins", "sign_up_refused", "sign_up_check_failed", "not_run"];
 
 /** @type {(reason: string, detail: string) => Error} */
 const unauthorized = (reason, detail) => nodeError({ detail, code: 401, reason, outcome: "not_run", source: "client" });
