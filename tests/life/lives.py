@@ -75,6 +75,7 @@ def waits() -> list[str]:
         "refused-debit",
         "served-step",
         "closed-table",
+        "new-users",
         "deleted-users",
     ]
 

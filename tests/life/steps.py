@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import accounts
+import arrivals
 import carriers
 import days
 import departures
@@ -92,6 +93,7 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "served-step": obstacles.retry_served_step,
     "archive": obstacles.archive_across_rename,
     "closed-table": obstacles.close_other_table,
+    "new-users": arrivals.announce_users,
     "deleted-users": departures.delete_users,
     "backfill": pushes.backfill,
     "old-checkout": pushes.push_old_checkout,
