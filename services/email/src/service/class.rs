@@ -1,7 +1,6 @@
 //! The classes of mail. Each has an allowance of its own, so that an announcement cannot hold up a receipt, and neither
 //! can hold up a password reset.
 
-use super::senders::Senders;
 use crate::api::SendRequest;
 use sdk::provider::Allowance;
 use sdk::settings::Setting;
@@ -16,7 +15,7 @@ static PER_HOUR: Setting = Setting::number(
     "The most recipients to which one account may send transactional mail in an hour.",
 )
 .default("100");
-static SIGN_IN_PER_HOUR: Setting = Setting::number(
+pub static SIGN_IN_PER_HOUR: Setting = Setting::number(
     "email.sign_in_per_hour",
     "The most mails that `user` and `otp` may send for one account in an hour. The default is the value of \
      `email.per_hour`.",
@@ -76,12 +75,6 @@ impl Class {
     }
 }
 
-/// Returns whether the operator has set an allowance for sign-in mail, or senders for the calling account. Then `user`
-/// sends through this service even if only the node's flags name the provider.
-pub fn has_sign_in_settings(cx: &Cx) -> Result<bool> {
-    Ok(is_set(cx, &SIGN_IN_PER_HOUR)? || Senders::load(cx, "")?.has_own())
-}
-
-fn is_set(cx: &Cx, setting: &'static Setting) -> Result<bool> {
+pub fn is_set(cx: &Cx, setting: &'static Setting) -> Result<bool> {
     Ok(cx.settings().configured(setting)?.is_some())
 }

@@ -14,8 +14,7 @@ mod suppression;
 mod unsubscribe;
 mod visitors;
 
-pub use class::has_sign_in_settings;
-pub use provider::{Fallback, Route, route};
+pub use provider::{Fallback, Route, has_sign_in_settings, route};
 pub use visitors::count_visitor;
 
 use crate::api::*;

@@ -1,7 +1,7 @@
 //! The choice of the provider, and the handover of a mail to it.
 
 use super::channel::{Email, recipients};
-use super::class::Class;
+use super::class::{Class, SIGN_IN_PER_HOUR, is_set};
 use super::senders::Senders;
 use super::{address, mime, sendgrid, unsubscribe};
 use crate::api::*;
@@ -87,6 +87,12 @@ pub fn route(cx: &Cx) -> Result<Option<Route>> {
     };
     needed.iter().try_for_each(|setting| settings.require(setting).map(drop))?;
     Ok(Some(route))
+}
+
+/// Returns whether the operator has set an allowance for sign-in mail, or senders for the calling account. Then `user`
+/// sends through this service even if only the node's flags name the provider.
+pub fn has_sign_in_settings(cx: &Cx) -> Result<bool> {
+    Ok(is_set(cx, &SIGN_IN_PER_HOUR)? || Senders::load(cx, "")?.has_own())
 }
 
 pub fn choose<'a>(cx: &Cx, fallback: &'a Fallback) -> Result<Chosen<'a>> {

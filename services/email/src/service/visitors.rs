@@ -3,8 +3,8 @@
 //! The visitors of one network may ask for half of what is left in the hour. Their requests are counted, and not the
 //! mails that result, so that a request for an unknown address costs as much as one for a user's address.
 
-use super::class::{Class, has_sign_in_settings};
-use super::provider::{Route, route};
+use super::class::Class;
+use super::provider::{Route, has_sign_in_settings, route};
 use crate::api::*;
 use core::net::{IpAddr, Ipv6Addr};
 use sdk::prelude::*;

@@ -45,14 +45,12 @@ pub enum Destination<'a> {
 impl MailProvider {
     pub(super) fn destination(&self, cx: &Cx) -> Result<Destination<'_>> {
         let route = if cx.is_active(sdk::Format::V4) { service_email::route(cx)? } else { None };
+        // Gate: sign-in mail that the `email` service hands to the flags' provider.
+        let has_settings = cx.is_active(sdk::Format::V7) && service_email::has_sign_in_settings(cx)?;
         match (route, self) {
             (Some(Route::Outbox), _) | (None, MailProvider::Outbox) => Ok(Destination::Outbox),
             (Some(_), _) => Ok(Destination::EmailService),
-            (None, MailProvider::SendGrid { .. })
-                if cx.is_active(sdk::Format::V7) && service_email::has_sign_in_settings(cx)? =>
-            {
-                Ok(Destination::EmailService)
-            }
+            (None, MailProvider::SendGrid { .. }) if has_settings => Ok(Destination::EmailService),
             (None, MailProvider::SendGrid { url, key, from }) => Ok(Destination::SendGrid { url, key, from }),
             (None, MailProvider::None) => Err(MAIL_NOT_CONFIGURED.because(
                 "mail not sent: no provider is configured. Run `commons config set email.smtp_url`, or start the nodes \
