@@ -33,6 +33,24 @@ for (const [what, method, request, reason] of [
 }
 await assert.rejects(api(bob).show({ id: "anns" }), { code: 404, reason: "not_found" });
 await assert.rejects(api(owner).show({ id: "anns" }), { code: 500, message: /asUser needs a call from an end user/ });
+await assert.rejects(async () => (await api(ann).votes()).next(), { code: 403, reason: "not_allowed" });
+
+// The third vote is over the limit even if a day has just ended.
+const voteThrice = async () => [await api(ann).vote(), await api(ann).vote(), await api(ann).vote()];
+await assert.rejects(voteThrice, ({ code, reason, retryAfterMs }) => code === 429 && reason === "limit_reached" && retryAfterMs > 0);
+await api(bob).vote();
+
+const annsId = ann.auth.user.id;
+await owner.search.index({ index: "notes", id: "one", data: { author: annsId, text: "jam" } });
+await owner.search.setRules({ index: "notes", read: "author == $user" });
+for (const client of [ann, bob]) {
+  const relay = (service, endpoint, body) => api(client).relay({ service, endpoint, body });
+  const room = (method) => relay("actor", "Call", { class: "Room", key: "hall", method });
+  assert.equal((await room("who")).reply.result, client.auth.user.id);
+  assert.equal((await room("close")).reason, "not_allowed");
+  assert.equal((await relay("search", "Search", { index: "notes", query: "text == 'jam'" })).reply.records.length, client === ann ? 1 : 0);
+  assert.equal((await relay("image", "Link", { name: `private/${annsId}/missing.png` })).code, client === ann ? 404 : 403);
+}
 
 // Two users choose the same key. Each retry keeps its user's write, and its new read gets the rights of the present.
 const resume = (client) => api(client).resume({}, { idempotencyKey: "same" });

@@ -54,6 +54,9 @@ async function checkTransport(name, options) {
 }
 
 await Promise.all([checkTransport("socket", { WebSocket }), checkTransport("http", { fetch })]);
+const log = JSON.stringify(await owner.function.logs({ name: "commons-api-desk-api" }));
+assert.match(log, /a secret/);
+assert.doesNotMatch(log, /Unauthorized/, "a sign-out is no failure of the handler");
 
 // The connection breaks after the handler has begun, and before the client has heard of that.
 class Breaking extends WebSocket {

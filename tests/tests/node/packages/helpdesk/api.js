@@ -7,6 +7,16 @@ const add = async (key) => Number((await commons.cache.increment({ key, value: 1
 export const Relay = ({ service, endpoint, body }, { asUser }) => settled(asUser.call(service, endpoint, body));
 export const Look = Relay;
 export const Show = ({ id }, { asUser }) => asUser.db.get({ table, id });
+export const Vote = (_, { asUser }) => asUser.db.create({ table: "desk/votes", record: { n: 1 } });
+export const Votes = (_, { asUser }) => asUser.db.watchPage({ table: "desk/votes" });
+
+export class Room {
+  static open = ["who"];
+  who() {
+    return this.user.id;
+  }
+  close() {}
+}
 
 export const Bump = ({ database, id }, { asUser }) =>
   settled(asUser.transaction(database, async (tx) => {
