@@ -2,7 +2,7 @@
 //!
 //! The handler validates the request and the reply. Both pass through the ingress as JSON text.
 
-use super::{Operation, ResolvedEndpoint, json};
+use super::{ResolvedEndpoint, json};
 use crate::accounts::callable;
 use crate::accounts::installations::{Installed, runs_main};
 use crate::described;
@@ -65,8 +65,8 @@ pub(super) fn refuse_as_stream() -> Error {
 
 /// Returns the request id to send for a call of deployed code. A stream takes none, so code that may be retried can open
 /// only one that reads.
-pub(super) fn request_id_for(operation: &Operation, of_code: RequestId) -> Result<RequestId, Error> {
-    let Some(stream) = operation.declared().filter(|declared| declared.declaration().stream) else {
+pub(super) fn request_id_for(declared: Option<&Declared>, of_code: RequestId) -> Result<RequestId, Error> {
+    let Some(stream) = declared.filter(|declared| declared.declaration().stream) else {
         return Ok(of_code);
     };
     if of_code == RequestId::None || stream.declaration().reads {

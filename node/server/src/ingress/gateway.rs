@@ -287,7 +287,7 @@ async fn enter(
     }
     let active = ingress.status.active_format();
     let request_id = request_id(&call.request_id, active);
-    let request_id = declared::request_id_for(&operation, request_id).map_err(|error| error.at(&found.id))?;
+    let request_id = declared::request_id_for(operation.declared(), request_id).map_err(|error| error.at(&found.id))?;
     let deadline = arrived + time_for_call(&found.endpoint, &request_id, Some(call.time));
     let mut empty = EmptyFields::default();
     let (resolved, body) = match operation.select_text(&call.json, active) {

@@ -144,7 +144,7 @@ async fn enter(
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };
         return Err(at_endpoint(reasons::BAD_BODY.refuse(why)));
     }
-    let request_id = declared::request_id_for(&operation, request_id).map_err(at_endpoint)?;
+    let request_id = declared::request_id_for(operation.declared(), request_id).map_err(at_endpoint)?;
     // A test, like a client without a timeout, does not shorten a function's time.
     let asked = if depth == 0 && runs_function(&found.endpoint) { FUNCTION_DEADLINE_MAX } else { time };
     let time = time_for_call(&found.endpoint, &request_id, Some(asked));
