@@ -17,7 +17,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use wire::error::reasons;
 use wire::rpc::RequestId;
 
-/// Debits 1 from the default wallet, with the request's `order` as the reference.
+/// Debits 1 from the default wallet, with the `order` of the request or of its `record` as the reference.
 pub const PAY: &str = "pay";
 /// Reads the cache key [`COUNT`] and writes the next number, so a second attempt needs the journal.
 pub const COUNT: &str = "count";
@@ -54,7 +54,8 @@ impl ProgramEngine {
             return crate::checkout::answer(&self.0, &code, request, host).await;
         }
         if code == PAY.as_bytes() {
-            call(host, "wallet", "Debit", json!({"amount": 1, "reference": request["order"]})).await?;
+            let order = &request.get("record").unwrap_or(&request)["order"];
+            call(host, "wallet", "Debit", json!({"amount": 1, "reference": order})).await?;
         } else {
             let read = call(host, "cache", "Get", json!({"key": COUNT})).await?;
             let next = read["value"].as_str().and_then(|text| text.parse::<u64>().ok()).unwrap_or(0) + 1;

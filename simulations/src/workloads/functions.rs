@@ -43,7 +43,7 @@ pub async fn run(run: Run) -> Result<(), String> {
 }
 
 /// Returns the context that the ingress would add to a call with this request id.
-fn context(id: &str) -> Context {
+pub(super) fn context(id: &str) -> Context {
     Context { scopes: vec!["admin".into()], request_id: id.into(), depth: 0, time_ms: 5000 }
 }
 
@@ -128,7 +128,7 @@ async fn count(run: &Run, client: &Client) -> Result<(), String> {
 }
 
 /// Returns the references of all debits, sorted.
-async fn paid_orders(client: &Client) -> Result<Vec<String>, String> {
+pub(super) async fn paid_orders(client: &Client) -> Result<Vec<String>, String> {
     let (mut paid, mut cursor) = (vec![], String::new());
     loop {
         let request = wallet::TransactionsRequest { limit: 100, cursor, include_hidden: true, ..Default::default() };

@@ -14,6 +14,8 @@ mod chains;
 mod conversions;
 mod counters;
 #[cfg(test)]
+mod declared_triggers;
+#[cfg(test)]
 mod deletions;
 mod edits;
 mod end_users;

@@ -29,6 +29,17 @@ fn random_seeds_pass_all_checks() {
 }
 
 #[test]
+fn a_declared_trigger_handles_each_of_its_changes_once() {
+    let (services, _) = super::apps();
+    let workloads = [crate::workload::Workload::new("triggers", super::declared_triggers::run).within_ms(120_000)];
+    for seed in 0..if cfg!(feature = "long-tests") { 30 } else { 2 } {
+        if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
+            panic!("seed {seed}: {why}");
+        }
+    }
+}
+
+#[test]
 fn end_users_and_functions_write_once_and_get_their_first_reply() {
     let (services, workloads) = super::apps();
     for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 5 } {
