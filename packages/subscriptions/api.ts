@@ -168,7 +168,8 @@ export const ForgetUser: Handlers["ForgetUser"] = async ({ user }) => {
     await recover(user);
     await refresh(user);
   } catch (error) {
-    if (isCustomerMissing(error)) throw error;
+    // Only the owner can put these right.
+    if (isRefusal(error, "customer_missing") || isRefusal(error, "has_other_products")) throw error;
     console.warn("The deletion at Stripe will be tried again within an hour:", error);
   }
   return {};
@@ -190,7 +191,7 @@ export const Relink: Handlers["Relink"] = async ({ user, customer: stripe_id }) 
         await unlinkAtStripe(customer);
       }
     } catch (error) {
-      if (!isCustomerMissing(error)) throw error;
+      if (!isRefusal(error, "customer_missing")) throw error;
     }
     if (stripe_id) await stripe("POST", `customers/${stripe_id}`, { "metadata[user]": user });
     // The old nonce could make Stripe repeat its answer with the old customer.
@@ -285,7 +286,7 @@ const hasUnknownPrice = (subscriptions: Subscription[], prices: Price[]) =>
 
 const notSubscribed = () => new Refusal("not_subscribed", "This user has no subscription.");
 const beingForgotten = () => new Refusal("being_forgotten", "This user is being deleted.");
-const isCustomerMissing = (error: unknown) => error instanceof Refusal && "reason" in error && error.reason === "customer_missing";
+const isRefusal = (error: unknown, reason: string) => error instanceof Refusal && "reason" in error && error.reason === reason;
 const newCustomer = (id: string): Customer => ({ id, nonce: crypto.randomUUID(), plan: FREE, status: "none" });
 const isSubscribed = ({ status }: { status: string }) => status !== "none" && !ENDED.includes(status);
 const fromNow = (ms: number) => new Date(Date.now() + ms).toISOString();
@@ -371,6 +372,9 @@ async function forgetAtStripe(tx: Transaction, customer: Customer) {
   const { ours, buysOtherProducts } = await readStripe(tx, customer);
   if (!buysOtherProducts) return stripe("DELETE", `customers/${customer.stripe_id}`);
   for (const { subscription, items, hasOtherProducts } of ours.filter(({ subscription }) => isSubscribed(subscription))) {
+    if (items.length === 0) {
+      throw new Refusal("has_other_products", `No plan has the product of ${subscription.id}. Cancel it at Stripe, or give its price to a plan.`);
+    }
     if (!hasOtherProducts) await stripe("DELETE", `subscriptions/${subscription.id}`);
     else for (const item of items) await stripe("DELETE", `subscription_items/${item.id}`, { proration_behavior: "none" });
   }

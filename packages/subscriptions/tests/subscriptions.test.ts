@@ -382,8 +382,13 @@ export const actionsInTheDashboardNeitherDowngradeAPayerNorTouchAnotherProduct =
       const { plan, status, trial_available } = await owner.status({ user });
       const cancelled = await owner.cancel({ user }).then(() => endOf(ours), (error) => error.reason);
       t.equal([user, `${plan} ${status}`, trial_available, cancelled], [user, state, true, cancellation]);
-      await owner.forgetUser({ user });
+      const wasMoved = user === "move to an unknown product";
+      await (wasMoved ? t.rejects(owner.forgetUser({ user }), "has_other_products") : owner.forgetUser({ user }));
       t.equal([user, billed("prod_max"), billed("prod_pro"), billed("prod_other")], [user, [], [], others]);
+      if (wasMoved) {
+        stripe.change({ status: "canceled" }, ours);
+        await owner.forgetUser({ user });
+      }
     }
     t.equal(stripe.customers.filter(({ metadata }) => metadata), []);
   });
