@@ -101,7 +101,7 @@ pub enum IngressResponse {
 /// The items of a live stream. The stream counts against the admission limits until this value is dropped.
 pub struct Items {
     items: RawItems,
-    caller: Caller,
+    caller: Box<Caller>,
     user: Option<Box<StreamUser>>,
     session: Box<end_users::sessions::SessionWatch>,
     resolved: Arc<ResolvedEndpoint>,
@@ -265,7 +265,7 @@ impl IngressState {
                     share.iter_mut().for_each(Share::leave_window);
                     IngressResponse::Items(Items {
                         items,
-                        caller,
+                        caller: Box::new(caller),
                         user,
                         session: Box::default(),
                         resolved: resolved.clone(),

@@ -61,7 +61,9 @@ wire::api_types! {
         pub session_id: String,
     }
 
-    /// Make an id the current one of its session. If it has been replaced, it is not accepted and the session ends.
+    /// Make an id the current one of its session.
+    ///
+    /// If it has been replaced, it is not accepted and the session ends.
     pub struct AdoptIdRequest {
         /// The id.
         #[schemars(transform = TEXT.on())]
