@@ -6,7 +6,6 @@
 //!
 //! A record keeps its old names and dropped fields, because its consumer may be as old as the event.
 
-use super::log::Event;
 use crate::api::*;
 use crate::fields::{Alteration, DIGESTS, FieldChange, digest};
 use crate::trigger::EarlierForm;
@@ -52,19 +51,16 @@ pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonOb
     Ok(upgraded(message, false, at, &upgrades))
 }
 
-/// Returns what a declared trigger gets, if the event is a [change](changes).
-pub fn change(rows: &impl Read, event: &Event) -> Result<Option<JsonObject>> {
-    if !event.is_change() {
-        return Ok(None);
-    }
-    Ok(Some(upgraded(event.message.clone(), true, event.at, &missed(rows, event.at, &event.message)?)))
+/// Returns the current form of a [change](changes), as a declared trigger gets it.
+pub fn change(rows: &impl Read, at: Time, message: &JsonObject) -> Result<JsonObject> {
+    Ok(upgraded(message.clone(), true, at, &missed(rows, at, message)?))
 }
 
 /// Returns the last forms that a message had before its current one, newest first.
-pub fn earlier_forms(rows: &impl Read, event: &Event) -> Result<Vec<EarlierForm>> {
-    let upgrades = missed(rows, event.at, &event.message)?;
+pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject, is_change: bool) -> Result<Vec<EarlierForm>> {
+    let upgrades = missed(rows, at, message)?;
     let form = |count: usize| EarlierForm {
-        message: upgraded(event.message.clone(), event.is_change(), event.at, &upgrades[..count]),
+        message: upgraded(message.clone(), is_change, at, &upgrades[..count]),
         until: upgrades[count].received,
     };
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())

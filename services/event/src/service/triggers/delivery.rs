@@ -58,8 +58,8 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
         return Ok(PeekResponse::default());
     }
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
-    let earlier = upgrades::earlier_forms(view, &event)?;
-    let change = upgrades::change(view, &event)?;
+    let earlier = upgrades::earlier_forms(view, event.at, &event.message, event.is_change())?;
+    let change = event.is_change().then(|| upgrades::change(view, event.at, &event.message)).transpose()?;
     let event = to_response(view, &req.topic, event, progress.gap)?;
     let delivery = Delivery {
         group: names::shown(&group),
