@@ -19,11 +19,13 @@ export class Refusal extends Error {
 }
 
 type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
-type WorkerHandler<Endpoint> = Endpoint extends { request: infer Request; response: infer Response }
+/** An endpoint that workers serve also has its declared `name`, and as `received` its request with the defaults filled in. */
+type WorkerHandler<Endpoint> = Endpoint extends { received: infer Request; response: infer Response }
   ? (request: Request, call: Invocation) => Reply<Response> | Promise<Reply<Response>>
   : never;
+type DeclaredName<Endpoint> = Endpoint extends { name: infer Name extends string } ? Name : never;
 
 /** The handlers, under the declared names of their endpoints. */
 export type WorkerHandlers<Name> = Name extends keyof Installations
-  ? { [Endpoint in keyof Installations[Name] & string as Capitalize<Endpoint>]?: WorkerHandler<Installations[Name][Endpoint]> }
-  : Record<string, WorkerHandler<{ request: Json; response: object }>>;
+  ? { [Endpoint in keyof Installations[Name] as DeclaredName<Installations[Name][Endpoint]>]?: WorkerHandler<Installations[Name][Endpoint]> }
+  : Record<string, WorkerHandler<{ received: Json; response: object }>>;

@@ -23,6 +23,7 @@ struct Endpoint {
     prefix: String,
     name: String,
     declared: Declaration,
+    has_workers: bool,
 }
 
 #[derive(Default)]
@@ -53,6 +54,7 @@ impl EndpointTypes {
             let start =
                 if all.own.as_ref() == Some(&installation) { String::new() } else { pascal_case(&installation) };
             let endpoints = all.installations.entry(installation).or_default();
+            let has_workers = *package.file.root.service.workers;
             for (name, declared) in &package.endpoints {
                 let bad = |why: &str| Failure::Usage(package.file.mistake(&["endpoints".into(), name.clone()], why));
                 if *name != pascal_case(name) || !name.starts_with(|first: char| first.is_ascii_uppercase()) {
@@ -66,7 +68,7 @@ impl EndpointTypes {
                     prefix.push('_');
                 }
                 taken.extend(SUFFIXES.map(|suffix| format!("{prefix}{suffix}")));
-                endpoints.push(Endpoint { prefix, name: name.clone(), declared });
+                endpoints.push(Endpoint { prefix, name: name.clone(), declared, has_workers });
             }
             all.needs = file.is_package().then(|| package.needs().to_vec());
         }
@@ -104,7 +106,7 @@ impl EndpointTypes {
         }
         for (installation, endpoints) in &self.installations {
             installations += &format!("  {}: {{\n", json!(installation));
-            for Endpoint { prefix, name, declared } in endpoints {
+            for Endpoint { prefix, name, declared, has_workers } in endpoints {
                 let reasons = json!({ "enum": declared.errors.keys().collect::<Vec<_>>() });
                 out += &format!(
                     "\nexport type {prefix}Request = {};\n",
@@ -118,11 +120,13 @@ impl EndpointTypes {
                     (false, true) => ("", "Handler"),
                     (false, false) => ("", "EndpointHandler"),
                 };
+                let received = root_type(&declared.request, Some(Defaults::Filled));
+                let worker =
+                    if *has_workers { format!("; name: \"{name}\"; received: {received}") } else { String::new() };
                 installations += &format!(
-                    "    {about}{method}: {{ request: {prefix}Request; response: {prefix}Response{stream} }};\n"
+                    "    {about}{method}: {{ request: {prefix}Request; response: {prefix}Response{stream}{worker} }};\n"
                 );
                 if self.own.as_ref() == Some(installation) {
-                    let received = root_type(&declared.request, Some(Defaults::Filled));
                     handlers += &format!(
                         "  {about}{name}: import(\"commons-client\").{handler}<{received}, {prefix}Response>;\n"
                     );
