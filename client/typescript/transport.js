@@ -6,7 +6,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 /** The longest deadline of a call that runs a function. */
 const FUNCTION_TIMEOUT_MS = 960_000;
 /** The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen. */
-const RUNS_FUNCTION = /^\/v1\/(([\w-]+\.)?function\/Call$|\w*-[\w-]*\/)/;
+const RUNS_FUNCTION = /^\/v1\/([\w-]+\.)*(function\/Call$|\w*-[\w-]*\/)/;
 const STILL_RUNNING_HINT = "The function may still be running. Set a longer `timeoutMs`, or call again with this error's `idempotencyKey`.";
 const WARNINGS_MAX = 100;
 /** In dev mode, a call without a Commons token runs as the operator. Every node refuses this token. */

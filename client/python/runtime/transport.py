@@ -27,7 +27,7 @@ _DEFAULT_TIMEOUT_S = 30.0
 _ATTEMPT_TIMEOUT_S = 60.0
 _FUNCTION_TIMEOUT_S = 960.0
 # The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen.
-_RUNS_FUNCTION = re.compile(r"/v1/(([\w-]+\.)?function/Call$|\w*-[\w-]*/)")
+_RUNS_FUNCTION = re.compile(r"/v1/([\w-]+\.)*(function/Call$|\w*-[\w-]*/)")
 _IDLE_CONNECTIONS_MAX = 16
 _VISIBLE_ASCII = re.compile(r"[!-~]+")
 
