@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -63,6 +65,9 @@ func (s *Stream[Item]) read(item *Item) error {
 		if err == io.EOF {
 			if len(line) == 0 {
 				return io.EOF
+			}
+			if int64(len(line)) == s.response.ContentLength && json.Valid(line) {
+				return clientError(badAnswer, Ran, errors.New("the endpoint is not a stream: use Call"))
 			}
 			err = io.ErrUnexpectedEOF
 		}

@@ -1,6 +1,7 @@
 """Serves the endpoints of an installation, through `package.Serve` and `package.Reply`."""
 
 import contextlib
+import inspect
 import logging
 import os
 import signal
@@ -53,6 +54,9 @@ Handlers = Mapping[str, Callable[[Any, Invocation], Mapping[str, Any] | None]]
 def serve(transport: Transport, name: str, handlers: Handlers, concurrency: int, stop: threading.Event | None) -> None:
     if not all(map(callable, handlers.values())):
         raise TypeError("handlers: must map the names of endpoints to functions")
+    for endpoint, handler in handlers.items():
+        if inspect.iscoroutinefunction(handler):
+            raise TypeError(f"handlers: {endpoint} runs on a thread, so define it with `def`, not `async def`")
     if concurrency < 1:
         raise ValueError("concurrency: must be at least 1")
     label = f"{socket.gethostname()[:64]} pid {os.getpid()}"

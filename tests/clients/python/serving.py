@@ -8,6 +8,8 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
+import unittest
 from pathlib import Path
 
 from commons_client import Commons, CommonsError
@@ -74,7 +76,18 @@ class Shop(contextlib.ExitStack):
         assert self.start(command, token="cmn_wrong").wait(60) == 1, "a refused worker gives up"
 
 
+def check_async_handler_is_refused(client):
+    async def quote(request, call):
+        return {}
+
+    stop = threading.Event()
+    stop.set()
+    with unittest.TestCase().assertRaisesRegex(TypeError, "Quote.*async def"):
+        client.serve("shop-prices", {"Quote": quote}, stop=stop)
+
+
 if __name__ == "__main__":
     with Shop(os.environ["COMMONS_URLS"].split(), os.environ["COMMONS_TOKEN"]) as shop:
+        check_async_handler_is_refused(shop.client)
         for language, command in SCRIPTS.items():
             shop.check_contract(language, command)

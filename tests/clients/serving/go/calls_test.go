@@ -101,3 +101,12 @@ func TestAStreamTellsItsEndFromABreak(t *testing.T) {
 	}
 	expect(t, end(connect(breaks)), "no_answer", commons.Unknown)
 }
+
+func TestOpeningAnOrdinaryEndpointSaysThatItRan(t *testing.T) {
+	stream, err := commons.Open[any](ctx, connect(), "helloworld/Call", helloworld.CallRequest{Name: "Ada"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = stream.Next()
+	expect(t, err, "bad_answer", commons.Ran)
+}
