@@ -3,7 +3,7 @@
 
 use super::caller::Caller;
 use super::installations::{Installed, Route};
-use super::scope::{self, PACKAGE};
+use super::scope;
 use super::tenant::Tenants;
 use super::trust::TRUSTED;
 use actors::call::Call;
@@ -63,6 +63,6 @@ fn allowed_name(scopes: &[String], call: &Call) -> Result<String, Error> {
         ReplyRequest::ENDPOINT => decode::<ReplyRequest>(&call.body)?.installation()?.into(),
         _ => return Ok(decode::<WorkersRequest>(&call.body)?.name),
     };
-    scope::need_to_serve(scopes, &name).or_else(|lacking| scope::need(scopes, PACKAGE).map_err(|_| lacking))?;
+    scope::need_to_serve(scopes, &name)?;
     Ok(name)
 }

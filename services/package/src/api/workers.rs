@@ -28,7 +28,7 @@ const WAIT: Bound = Bound::range(0, u32::MAX as i64);
 api_types! {
     /// Registers a worker, and streams the calls that it is to answer with `Reply`.
     ///
-    /// It needs the scope `NAME:serve` or `package`.
+    /// It needs the scope `NAME:serve`.
     pub struct ServeRequest {
         /// The installation's name.
         #[schemars(transform = NAME.on())]
@@ -62,7 +62,7 @@ api_types! {
 
     /// Answers a call that `Serve` has sent, or drains its worker.
     ///
-    /// It needs the scope `NAME:serve` or `package`, and can be repeated through any node.
+    /// It needs the scope `NAME:serve`, and can be repeated through any node.
     pub struct ReplyRequest {
         /// The item's ticket.
         #[schemars(transform = TICKET.on())]

@@ -62,16 +62,16 @@ async fn a_workers_token_reaches_nothing_else() -> Result<()> {
         assert_eq!(serving.call(&format!("/v1/{path}"), &request).await?.code, 403, "{path}");
     }
 
-    // Whether other scopes may serve, and whether they include `NAME:serve` with its grants.
-    let others: [(&[&str], bool, bool); 4] = [
-        (&["account", "*", NAME, "shop-prices:*", "package:read", "package:write"], false, false),
-        (&["account", "other-one:serve"], false, false),
-        (&["account", "package"], true, false),
-        (&["account", "package", "*"], true, true),
+    // Whether other scopes include `NAME:serve` with its grants.
+    let others: [(&[&str], bool); 4] = [
+        (&["account", "*", NAME, "shop-prices:*", "package:read", "package:write"], false),
+        (&["account", "other-one:serve"], false),
+        (&["account", "package"], false),
+        (&["account", "package", "*"], true),
     ];
-    for (scopes, may_serve, includes) in others {
+    for (scopes, includes) in others {
         let http = node.caller().new_token(ACCOUNT, scopes).await?;
-        assert_eq!(Worker::connect(&http, &["Pay"], 1).await.is_ok(), may_serve, "{scopes:?}");
+        assert_eq!(Worker::connect(&http, &["Pay"], 1).await.is_ok(), includes, "{scopes:?}");
         assert_eq!(http.new_token(ACCOUNT, &["shop-prices:serve"]).await.is_ok(), includes, "{scopes:?}");
         let credit = http.call("/v1/shop-prices.host.wallet/Credit", &json!({"amount": 1, "reference": "r"})).await?;
         assert_eq!(credit.code, if includes { 200 } else { 403 }, "{scopes:?}");
