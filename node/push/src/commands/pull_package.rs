@@ -25,6 +25,7 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
             env.entry(name.clone()).or_insert_with(|| value.clone());
         }
     }
+    let has_code = inner.iter().any(|other| matches!(other.spec, Spec::Code(_)));
     for other in inner {
         if let Spec::Code(code) = &mut other.spec
             && let Some(own) = code.env.typed_mut()
@@ -44,6 +45,10 @@ pub(super) fn split(entry: &mut Entry, declared: &Declared, inner: &mut Vec<Entr
         Installation { grants: grants.clone(), env: installers.into(), ..Installation::parse(to_value(&origin)) }
             .into();
     entry.warnings.push("its copy has no migrations or tests. `commons add --force` brings back the original".into());
+    if *interface.workers && !has_code {
+        let why = "the account has no value, because the package deploys no code. Fill it in before you push";
+        entry.warnings.extend(declared.variables.iter().map(|name| format!("env.{name}: {why}")));
+    }
 
     let service = ServiceOptions {
         summary: interface.summary.clone(),

@@ -25,6 +25,10 @@ pub(super) fn compare(
     package.check_settings(settings)?;
     let unknown = settings.env.keys().filter(|name| !package.declares_variable(name));
     entry.warnings.extend(unknown.map(|name| format!("env.{name}: the package declares no such variable")));
+    if *package.file.root.service.workers && package.file.root.scripts().next().is_none() {
+        let why = "workers do not get this variable. Set it where they run";
+        entry.warnings.extend(settings.env.keys().map(|name| format!("env.{name}: {why}")));
+    }
     for (name, key) in host_secrets(settings) {
         if host.secret(key)?.is_none() {
             return refused(Problem::MissingSecret { place: format!("env.{name}"), key: key.into() });
