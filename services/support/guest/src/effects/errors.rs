@@ -88,6 +88,11 @@ pub(crate) fn unrecorded_success() -> Error {
     ID_REUSED.refuse(detail).with_outcome(Outcome::Unknown)
 }
 
+pub(super) fn not_sent(error: Error) -> Error {
+    let detail = format!("the call was not sent, because its journal could not be stored: {}", error.detail);
+    Error { detail, ..error.by_cluster().with_outcome(Outcome::NotRun) }
+}
+
 pub(crate) fn not_stored(error: Error) -> Error {
     let detail = format!("the code ran, but its response could not be stored for retries: {}", error.detail);
     Error { id: String::new(), detail, outcome: Outcome::Unknown, ..error }

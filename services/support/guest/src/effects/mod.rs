@@ -92,6 +92,8 @@ pub(crate) struct State {
     has_other_caller: bool,
     /// Whether an earlier attempt has succeeded without storing its response.
     is_finished: bool,
+    /// Whether an earlier attempt may have given the call to a worker.
+    was_delegated: bool,
     /// Whether the attempt has its final response. Work that continues after an early response is not journalled.
     is_closed: bool,
     /// The name of the first write that differed from that of an earlier attempt.
@@ -180,6 +182,7 @@ impl Effects {
                           database, or may have, but not all its effects";
             return Err(ID_REUSED.refuse(detail).with_outcome(Outcome::Ran));
         }
+        let was_delegated = entries.contains(&Entry::Delegated);
         let is_finished = entries.contains(&Entry::Finished);
         if is_finished && has_other_caller {
             return Err(has_run());
@@ -201,7 +204,7 @@ impl Effects {
             pass.hide_replies();
         }
         pass.fetched.append(&mut state.pass.fetched);
-        *state = State { pass, revision, has_other_caller, is_finished, ..State::default() };
+        *state = State { pass, revision, has_other_caller, is_finished, was_delegated, ..State::default() };
         Ok(None)
     }
 
@@ -278,10 +281,7 @@ impl Effects {
 
     /// Stores what has led to the writes so far. Returns `false` if a concurrent attempt has appended first.
     pub(crate) async fn store_before_write(&self, frees: bool) -> Result<bool> {
-        self.store_due(frees).await.map_err(|error| Error {
-            detail: format!("the call was not sent, because its journal could not be stored: {}", error.detail),
-            ..error.by_cluster().with_outcome(Outcome::NotRun)
-        })
+        self.store_due(frees).await.map_err(errors::not_sent)
     }
 
     async fn store_due(&self, frees: bool) -> Result<bool> {

@@ -51,6 +51,7 @@ impl Effects {
 
     /// Prepares the next pass for everything that journals have since format 7.
     pub(crate) fn prepare(&self, label: &str, edition: i32) -> Result<()> {
+        self.check_not_delegated()?;
         let options = self.policy.step.unwrap_or(StepOptions { edition, ..StepOptions::default() });
         {
             let pass = &mut self.lock().pass;

@@ -71,6 +71,8 @@ pub enum Entry {
     Halted,
     /// The digest of the code whose observations follow. Journals of edition 2026 have none.
     Code(String),
+    /// A worker may have got the call. Its writes are not in the journal.
+    Delegated,
 }
 
 /// What an attempt has changed, as far as the restore of one table or database needs to know.

@@ -208,10 +208,6 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
     let (table, due) = (table(is_visitor), retained.until);
     let Stored { revision, batches, .. } = read(tx, is_visitor)?;
     let entries = entries_of(&batches)?;
-    // The failed attempt of a worker leaves no journal.
-    if entries.is_empty() && !retained.endpoint.is_empty() {
-        return Ok([Invoker::Caller, Invoker::Trigger].map(|invoker| worker_prefix(tx.key(), invoker)).into());
-    }
     if !retained.keeps_refusals && matches!(entries.last(), Some(Entry::Response(it)) if is_plain_refusal(it)) {
         return Ok(vec![]);
     }
@@ -219,6 +215,9 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
         if let Some(piece) = tx.get_at(table, &row)?.filter(|piece| piece.due < due) {
             tx.put_at_until(table, &row, &Piece { due, ..piece }, due)?;
         }
+    }
+    if entries.contains(&Entry::Delegated) {
+        return Ok([Invoker::Caller, Invoker::Trigger].map(|invoker| worker_prefix(tx.key(), invoker)).into());
     }
     let (Some(Entry::Caller(caller)), Some(label)) = (entries.first(), entries.iter().find_map(Entry::label)) else {
         return Ok(vec![]);
