@@ -157,7 +157,7 @@ wire::extended_types! {
     /// Add to a counter. A missing counter starts at 0.
     pub struct IncrementV2Request {
         ..,
-        /// The time to live in seconds, up to ten years, for a counter that is new or has no expiry. 0 or less sets none.
+        /// The time to live in seconds, up to ten years, if this call creates the counter. 0 or less sets none.
         #[schemars(transform = TTL.on())]
         pub ttl: i64,
     }

@@ -85,7 +85,8 @@ fn count(tx: &mut Tx, by: i64, step: fn(i64, i64) -> Option<i64>, ttl: i64) -> R
     let value = step(held, by).ok_or_else(|| OUT_OF_RANGE.because("value out of range"))?;
     // Reading a counter writes nothing, so it does not create the counter.
     if by != 0 {
-        let (version, due) = (next_version(tx, entry.as_ref())?, tx.due(&ENTRY)?.or(due(tx, ttl)));
+        let version = next_version(tx, entry.as_ref())?;
+        let due = if entry.is_some() { tx.due(&ENTRY)? } else { due(tx, ttl) };
         keep(tx, Entry { value: value.to_string(), version }, due)?;
     }
     Ok(value)
