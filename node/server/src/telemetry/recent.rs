@@ -32,8 +32,9 @@ pub(super) fn current_minute() -> i64 {
 }
 
 /// Returns whether a call is ordinary work of the CLI or the console, which often ask for what does not exist.
+/// Any token can claim to be a tool, so a call that it was not allowed to make is never ordinary.
 pub(super) fn is_routine_of_tool(record: &Record) -> bool {
-    record.code < 500 && !record.get(Field::Tool).is_empty()
+    !matches!(record.code, 401 | 403 | 500..) && !record.get(Field::Tool).is_empty()
 }
 
 /// Tells the other nodes which traces to keep, and drops old ones, in an endless loop.
