@@ -154,6 +154,7 @@ async function endpoints() {
 }
 
 async function workers() {
+  await Promise.all(["a", "b"].map((key) => expect([503], "/v1/desk-prices/Quote", { ...owner, key }, {})));
   const stop = new AbortController();
   const serving = new Commons({ url: urls[0], ...owner }).serve("desk-prices", { Quote: () => ({}) }, { signal: stop.signal });
   while ((await call("/v1/package/Workers", owner, { name: "desk-prices" })).workers.length === 0) await setTimeout(50);

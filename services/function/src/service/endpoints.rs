@@ -72,8 +72,7 @@ impl EndpointCall<'_> {
         let usage = self.usage(&label);
         let attempt = |effects: Arc<Effects>| async move {
             let work = work?;
-            limit::count::<Functions>(cx, &effects, usage).await?;
-            effects.delegate(work(id)).await
+            effects.delegate(limit::count_if_run::<Functions, _>(cx, &effects, usage, move || work(id))).await
         };
         if is_announced { Box::pin(invocation.announce_and_run(attempt)).await } else { invocation.run(attempt).await }
     }

@@ -28,7 +28,7 @@ endpoints! { demo:
 }
 
 async fn work(cx: Cx, req: WorkRequest) -> Result<WorkResponse> {
-    count::<Demo>(&cx, req.usage).await.map(|()| WorkResponse {})
+    count::<Demo>(&cx, req.usage).await.map(|_| WorkResponse {})
 }
 
 fn sandbox() -> Sandbox {

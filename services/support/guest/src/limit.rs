@@ -4,12 +4,13 @@ pub use crate::rates::{Client, LIMIT_REACHED, LIMITS, Usage, check, network};
 
 use crate::attempts::GuestService;
 use crate::effects::Effects;
-use crate::http::{ADDRESS_HEADER, HttpRequest};
+use crate::http::{ADDRESS_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::digest;
 use crate::rates::{self, LimitedService};
 use crate::visitors;
 use sdk::{Bytes, Cx, Result, Service};
 use std::marker::PhantomData;
+use wire::Outcome;
 
 #[derive(Clone, Default)]
 struct Limited<S>(PhantomData<S>);
@@ -31,10 +32,31 @@ pub fn visitor(request: &HttpRequest) -> Client {
 }
 
 /// Counts an attempt that is about to run. A retry that gets a stored response, or joins another, makes no attempt.
-pub async fn count<S: GuestService>(cx: &Cx, attempt: &Effects, mut usage: Usage) -> Result<()> {
+pub async fn count<S: GuestService>(cx: &Cx, attempt: &Effects, usage: Usage) -> Result<()> {
+    rates::count::<Limited<S>>(cx, of_attempt(attempt, usage)).await.map(drop)
+}
+
+/// Works like [`count`] and then runs `work`. If that fails with the outcome `not_run`, the usage is given back.
+pub async fn count_if_run<S: GuestService, F: Future<Output = Result<HttpResponse>>>(
+    cx: &Cx,
+    attempt: &Effects,
+    usage: Usage,
+    work: impl FnOnce() -> F,
+) -> Result<HttpResponse> {
+    let usage = of_attempt(attempt, usage);
+    let counted_at = rates::count::<Limited<S>>(cx, usage.clone()).await?;
+    let result = work().await;
+    if counted_at.is_some() && result.as_ref().is_err_and(|error| error.outcome == Outcome::NotRun) {
+        // If this fails, the attempt stays counted. The caller needs the error of the work.
+        let _ = rates::count::<Limited<S>>(cx, Usage { counted_at, ..usage }).await;
+    }
+    result
+}
+
+fn of_attempt(attempt: &Effects, mut usage: Usage) -> Usage {
     if let Some(store) = attempt.store.as_ref().filter(|_| !usage.limits.is_empty()) {
         // Another request under the id of a failed one is no retry. It could be another guess of a password.
         usage.call = Bytes(digest(&(&store.invocation, &attempt.caller.fingerprint)).to_vec());
     }
-    rates::count::<Limited<S>>(cx, usage).await
+    usage
 }

@@ -1,6 +1,6 @@
 //! The internal command with which a handler counts a usage.
 
-use super::counts::{COUNTS, Usage, spend};
+use super::counts::{COUNTS, Usage, spend, undo};
 use super::syntax::Limit;
 use sdk::prelude::*;
 use sdk::{Format, Key, Request};
@@ -16,7 +16,7 @@ pub trait LimitedService: Clone + Default + Send + Sync + 'static {
     const NAME: &'static str;
 }
 
-/// Counts a usage.
+/// Counts a usage or gives it back, and returns the time.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent, bound(deserialize = "S: Default", serialize = ""))]
 #[schemars(bound = "S: Default")]
@@ -27,7 +27,7 @@ struct CountUsage<S> {
 }
 
 impl<S: LimitedService> Request for CountUsage<S> {
-    type Response = ();
+    type Response = Time;
     type Kind = wire::endpoint::kind::Command;
     const SERVICE: &'static str = S::NAME;
     const ENDPOINT: &'static str = "~CountUsage";
@@ -47,19 +47,23 @@ impl<S: LimitedService> Request for CountUsage<S> {
 pub fn declare<S: LimitedService>(service: Service) -> Service {
     service.table(&COUNTS).command(|tx: &mut Tx, req: CountUsage<S>| {
         tx.keep_reply_until(tx.now().plus(RETRY_TIME));
-        spend(tx, &req.usage)
+        match req.usage.counted_at {
+            Some(counted_at) => undo(tx, &req.usage, counted_at)?,
+            None => spend(tx, &req.usage)?,
+        }
+        Ok(tx.now())
     })
 }
 
-/// Counts a usage before its work begins. It makes no call if no limit applies.
-pub async fn count<S: LimitedService>(cx: &Cx, usage: Usage) -> Result<()> {
+/// Counts a usage before its work begins, and returns when. It makes no call if no limit applies.
+pub async fn count<S: LimitedService>(cx: &Cx, usage: Usage) -> Result<Option<Time>> {
     let is_exempt = |text: &String| Limit::parse(text).is_ok_and(|limit| usage.counter(limit.per).is_none());
     if usage.limits.iter().all(is_exempt) {
-        return Ok(());
+        return Ok(None);
     }
     // Each attempt must reach the command, and the handler's other calls must keep their request ids (P12).
     let cx = cx.under(&format!(" limit {}", sdk::hex(&cx.node_context().random::<16>())));
     let counted = Box::pin(cx.call(CountUsage::<S> { usage, service: PhantomData })).await;
     // Even if the usage may have been counted, its work has not begun.
-    counted.map_err(|error| Error { id: String::new(), outcome: Outcome::NotRun, ..error })
+    counted.map(Some).map_err(|error| Error { id: String::new(), outcome: Outcome::NotRun, ..error })
 }

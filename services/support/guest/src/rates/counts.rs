@@ -42,6 +42,8 @@ api_types! {
         pub amount: u32,
         /// What all attempts of the call have in common, or empty if each attempt counts.
         pub call: Bytes,
+        /// When it was counted. The command gives such a usage back instead of counting it.
+        pub counted_at: Option<Time>,
     }
 }
 
@@ -54,7 +56,7 @@ impl From<&EndUser> for Client {
 impl Usage {
     /// Describes one call.
     pub fn one(subject: String, limits: &[String], client: Option<Client>) -> Usage {
-        Usage { subject, limits: limits.into(), client, amount: 1, call: Bytes::default() }
+        Usage { subject, limits: limits.into(), client, amount: 1, call: Bytes::default(), counted_at: None }
     }
 
     /// Names the count that this usage adds to, or returns `None` if such a limit does not apply to it.
@@ -88,6 +90,7 @@ struct Count<'a> {
     most: u64,
     key: Bytes,
     used: u64,
+    period: Duration,
     ends: Time,
 }
 
@@ -96,6 +99,43 @@ pub fn spend(tx: &mut Tx, usage: &Usage) -> Result<()> {
     if take_free_retry(tx, usage)? {
         return Ok(());
     }
+    let counts = counts_after(tx, usage)?;
+    match counts.iter().filter(|count| count.used > count.most).max_by_key(|count| count.ends) {
+        Some(exceeded) => Err(refusal(exceeded, usage.amount, tx.now())),
+        None => counts.iter().try_for_each(|count| tx.put_at_until(&COUNTS, &count.key, &count.used, count.ends)),
+    }
+}
+
+/// Undoes [`spend`]. A period that has begun since then keeps its count.
+pub(super) fn undo(tx: &mut Tx, usage: &Usage, counted_at: Time) -> Result<()> {
+    if !usage.call.0.is_empty() {
+        let key = usage.row_key(tx, ("call", &usage.call))?;
+        if (1..=FREE_RETRIES_MAX).contains(&subtract(tx, &key, 1)?) {
+            return Ok(());
+        }
+    }
+    // Limits that differ only in their number share a row.
+    let mut lowered: Vec<Bytes> = vec![];
+    for count in counts_after(tx, usage)? {
+        if count.ends <= counted_at.plus(count.period) && !lowered.contains(&count.key) {
+            subtract(tx, &count.key, usage.amount.into())?;
+            lowered.push(count.key);
+        }
+    }
+    Ok(())
+}
+
+/// Lowers a count, and returns what is left of it.
+fn subtract(tx: &mut Tx, key: &Bytes, amount: u64) -> Result<u64> {
+    let left = tx.get_at(&COUNTS, key)?.unwrap_or(0).saturating_sub(amount);
+    match tx.due_at(&COUNTS, key)? {
+        Some(due) if left > 0 => tx.put_at_until(&COUNTS, key, &left, due)?,
+        _ => tx.delete_at(&COUNTS, key)?,
+    }
+    Ok(left)
+}
+
+fn counts_after<'a>(tx: &Tx, usage: &'a Usage) -> Result<Vec<Count<'a>>> {
     let mut counts = vec![];
     for text in &usage.limits {
         let Limit { most, period, per } = Limit::parse(text).map_err(|why| STORAGE.refuse(why))?;
@@ -103,12 +143,9 @@ pub fn spend(tx: &mut Tx, usage: &Usage) -> Result<()> {
         let key = usage.row_key(tx, ("period", period.as_secs(), counter))?;
         let used = tx.get_at(&COUNTS, &key)?.unwrap_or(0) + u64::from(usage.amount);
         let ends = tx.due_at(&COUNTS, &key)?.unwrap_or(tx.now().plus(period));
-        counts.push(Count { text, most, key, used, ends });
+        counts.push(Count { text, most, key, used, period, ends });
     }
-    match counts.iter().filter(|count| count.used > count.most).max_by_key(|count| count.ends) {
-        Some(exceeded) => Err(refusal(exceeded, usage.amount, tx.now())),
-        None => counts.iter().try_for_each(|count| tx.put_at_until(&COUNTS, &count.key, &count.used, count.ends)),
-    }
+    Ok(counts)
 }
 
 /// Records an attempt, and returns whether an earlier one has paid for it.
