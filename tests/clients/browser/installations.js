@@ -96,6 +96,10 @@ async function typedClients({ owner }) {
   cpSync(join(__dirname, "installations.mts"), join(app, "caller.mts"));
   tsc("--noEmit", "../rooms/api.ts", "../rooms/mistakes.ts");
   tsc("caller.mts");
+  const links = join(folder, "links");
+  cpSync(join(__dirname, "links"), links, { recursive: true });
+  writeFileSync(join(links, "commons.d.ts"), cli("types", links));
+  tsc("--noEmit", "../links/worker.ts", "../links/commons.d.ts");
   let isLost = false;
   const loseFirstReply = async (url, init) => {
     const response = await fetch(url, init);
