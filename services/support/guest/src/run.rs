@@ -251,7 +251,8 @@ impl<'code> Guest<'code> {
         // A job that learns of the migration calls again and again, and each call would send such a fetch once more.
         let would_resend = host.context.invoker().0 == Invoker::Trigger && effects.lock().pass.has_sent_unsafe_fetch();
         let held = host.counts().held.clone().filter(|_| !would_resend);
-        let is_writing = !host.counts().unfinished.is_empty() && !effects.only_reads();
+        let has_unknown_write = host.counts().has_unknown_write;
+        let is_writing = (has_unknown_write || !host.counts().unfinished.is_empty()) && !effects.only_reads();
         let result = result.map_err(|error| match held {
             // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
             Some(held) if effects.contract.is_some() => held.by_cluster().with_outcome(Outcome::Unknown),

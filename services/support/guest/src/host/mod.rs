@@ -67,6 +67,8 @@ pub struct Counts {
     pub total: u32,
     /// The endpoints of the writes that have no reply yet.
     pub unfinished: Vec<String>,
+    /// Whether a write has failed with an unknown outcome, as it does when it reaches the deadline before the code.
+    pub has_unknown_write: bool,
     /// The lines for the log about ignored fields.
     pub warnings: BTreeSet<String>,
     /// How many of the calls an earlier attempt had made. They do not count towards the limit.
@@ -187,7 +189,9 @@ impl GuestHost<'_, '_> {
             false => self.start_retriable(call, endpoint.clone(), key, writes)?,
         };
         self.counts().unfinished.extend(writes.then(|| endpoint.clone()));
-        let finish = move |_: &Result<StreamReply>| {
+        let finish = move |result: &Result<StreamReply>| {
+            let is_unknown = result.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown);
+            self.counts().has_unknown_write |= writes && is_unknown;
             let unfinished = &mut self.counts().unfinished;
             if let Some(at) = unfinished.iter().position(|other| *other == endpoint) {
                 unfinished.remove(at);
