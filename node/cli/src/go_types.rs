@@ -90,6 +90,11 @@ impl<'a> Package<'a> {
             if !is_required(field) && (has_struct || (self.widens)(self.service, field)) {
                 kind = pointer(kind);
             }
+            // In a request, an empty list can clear what a missing one keeps.
+            let is_nullable = part["type"].as_array().is_some_and(|kinds| kinds.contains(&"null".into()));
+            if is_nullable && is_collection(&kind) && !name.ends_with("Response") {
+                kind.insert(0, '*');
+            }
             let omission = if is_required(field) { "" } else { ",omitempty" };
             fields += &comment(text(&part["description"]), "\t");
             fields += &format!("\t{} {kind} `json:\"{field}{omission}\"`\n", identifier(field));
@@ -145,8 +150,13 @@ fn referred(schema: &Value) -> Option<&str> {
     schema["$ref"].as_str()?.rsplit('.').next()
 }
 
+fn is_collection(kind: &str) -> bool {
+    kind.starts_with("[]") || kind.starts_with("map[")
+}
+
+/// Returns a type that can be nil.
 fn pointer(kind: String) -> String {
-    if kind.starts_with('*') || kind == "any" { kind } else { format!("*{kind}") }
+    if kind.starts_with('*') || kind == "any" || is_collection(&kind) { kind } else { format!("*{kind}") }
 }
 
 /// Turns `ReadV3Request` into `ReadRequest` and 3.
@@ -162,8 +172,12 @@ fn split_version(name: &str) -> (String, u32) {
 /// Turns `user_id` into `UserID`.
 fn identifier(name: &str) -> String {
     let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let name: String =
-        words.map(|word| if INITIALISMS.contains(&word) { word.to_uppercase() } else { capital(word) }).collect();
+    let spell = |word: &str| match word.strip_suffix('s').filter(|singular| ["id", "ip", "url"].contains(singular)) {
+        Some(singular) => singular.to_uppercase() + "s",
+        None if INITIALISMS.contains(&word) => word.to_uppercase(),
+        None => capital(word),
+    };
+    let name: String = words.map(spell).collect();
     if name.starts_with(|c: char| c.is_ascii_uppercase()) { name } else { format!("X{name}") }
 }
 
