@@ -72,7 +72,8 @@ impl EndpointCall<'_> {
         let usage = self.usage(&label);
         let attempt = |effects: Arc<Effects>| async move {
             let work = work?;
-            effects.delegate(limit::count_if_run::<Functions, _>(cx, &effects, usage, move || work(id))).await
+            // The limit comes first, so that a refused call stores no journal.
+            limit::count_if_run::<Functions, _>(cx, &effects, usage, || effects.delegate(work(id))).await
         };
         if is_announced { Box::pin(invocation.announce_and_run(attempt)).await } else { invocation.run(attempt).await }
     }
