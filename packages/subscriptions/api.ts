@@ -371,13 +371,13 @@ async function forgetAtStripe(tx: Transaction, customer: Customer) {
   if (await openSession(customer)) await expireSession(customer);
   const { ours, buysOtherProducts } = await readStripe(tx, customer);
   if (!buysOtherProducts) return stripe("DELETE", `customers/${customer.stripe_id}`);
-  for (const { subscription, items, hasOtherProducts } of ours.filter(({ subscription }) => isSubscribed(subscription))) {
-    if (items.length === 0) {
-      throw new Refusal("has_other_products", `No plan has the product of ${subscription.id}. Cancel it at Stripe, or give its price to a plan.`);
-    }
+  const running = ours.filter(({ subscription }) => isSubscribed(subscription));
+  for (const { subscription, items, hasOtherProducts } of running) {
     if (!hasOtherProducts) await stripe("DELETE", `subscriptions/${subscription.id}`);
     else for (const item of items) await stripe("DELETE", `subscription_items/${item.id}`, { proration_behavior: "none" });
   }
+  const moved = running.find(({ items }) => items.length === 0)?.subscription;
+  if (moved) throw new Refusal("has_other_products", `No plan has the product of ${moved.id}. Cancel it at Stripe, or give its price to a plan.`);
   console.warn(`The customer ${customer.stripe_id} stays at Stripe, and goes on paying for other products.`);
   return unlinkAtStripe(customer);
 }
