@@ -15,7 +15,7 @@ mod positions;
 mod protection;
 pub mod publish;
 mod queue;
-mod replay;
+pub mod replay;
 pub mod retention;
 mod retry;
 mod settings;

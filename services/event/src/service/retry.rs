@@ -117,6 +117,12 @@ impl GroupTx<'_, '_> {
         self.tx.set_timer(&keep_timer(&group, seq), now, KeepRequest { topic, group, seq })
     }
 
+    /// Returns whether the event has a copy, which the timer of [`GroupTx::keep_copy`] is about to renew.
+    pub fn is_renewing_copy(&self, seq: u64) -> Result<bool> {
+        let has_copy = self.tx.due_at(&COPIES, &(self.group.clone(), seq))?.is_some_and(|until| until > self.tx.now());
+        Ok(has_copy && self.tx.timer(&keep_timer(&self.group, seq))?.is_some())
+    }
+
     pub fn store_copy(&mut self, seq: u64, event: &Event) -> Result<()> {
         self.queue.has_failed = true;
         self.tx.put_at_until(&COPIES, &(self.group.clone(), seq), event, self.tx.now().plus(COPY_KEPT))

@@ -82,7 +82,7 @@ impl GroupTx<'_, '_> {
             if budget.is_spent() {
                 return Ok(false);
             }
-            if self.has_lasting_copy(open.seq)? {
+            if self.has_lasting_copy(open.seq)? || self.is_renewing_copy(open.seq)? {
                 budget.spend_least();
                 self.tx.put_at(&EXAMINED, &self.group, &open.seq)?;
             } else {

@@ -2,6 +2,7 @@
 
 use super::retries::{MS, configure, dead_letters, group, replay_all, state, take};
 use super::*;
+use service_event::internals::replay::replay;
 use service_event::internals::retention::trim;
 
 #[test]
@@ -117,4 +118,23 @@ fn one_command_examines_only_a_batch_of_the_free_events() {
     assert_eq!((state(&events).lag, state(&events).dead_letters), (600, 1));
     events.advance(DAY * 20);
     assert_eq!(state(&events).dead_letters, 601);
+}
+
+#[test]
+fn a_replay_survives_a_trim_that_comes_before_the_renewal_of_its_copy() {
+    let events = Sandbox::new(service().reconcile(EVENTS.name(), |tx| {
+        replay(tx, ReplayDeadLettersRequest::default().topic(topic()).group(group()).all(true))?;
+        trim(tx, TrimRequest::default())?;
+        Ok(vec!["trimmed".into()])
+    }));
+    configure(&events, 1, 1, 1);
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    events.advance(DAY * 29);
+    publish(&events, "b");
+    assert_eq!((dead_letters(&events).len(), events.reconcile().unwrap().len()), (1, 1));
+    assert_eq!(dead_letters(&events), []);
+    events.advance(MS);
+    let taken = events.items(ConsumeV2Request::default().topic(topic()).group(group()).manual_ack(true)).unwrap();
+    assert_eq!(Vec::from_iter(taken.into_iter().map(|event| event.message)), [message("v", "a"), message("v", "b")]);
 }
