@@ -9,7 +9,7 @@ use crate::api::*;
 use sdk::Result;
 use std::sync::LazyLock;
 
-/// Common passwords, names and words of at least 8 characters, in lower case and sorted.
+/// Common passwords, names and words, in lower case and sorted. Only the most common have fewer than 8 characters.
 static COMMON: LazyLock<Vec<&str>> =
     LazyLock::new(|| include_str!("../../data/common_passwords.txt").lines().collect());
 
