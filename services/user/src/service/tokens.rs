@@ -10,7 +10,7 @@ use subtle::ConstantTimeEq;
 
 const VERIFICATIONS_MAX: usize = 5;
 const CODE_TRIES: u8 = 5;
-/// The `tries_left` of a long code. It has 71 random bits and needs no limit, with which a stranger could cancel it.
+/// The `tries_left` of a long code. It has 66 random bits and needs no limit, with which a stranger could cancel it.
 const UNLIMITED_TRIES: u8 = u8::MAX;
 /// A link that is no longer valid still leads to its failure page for this long.
 pub const LINK_KNOWN: Duration = Duration::from_secs(30 * 86_400);
@@ -64,8 +64,10 @@ pub fn issue(tx: &mut Tx, req: IssueRequest) -> Result<Issued> {
             token
         }
         Purpose::Reset | Purpose::LongReset => {
-            let (chars, tries_left) = if purpose == Purpose::Reset { (8, CODE_TRIES) } else { (12, UNLIMITED_TRIES) };
-            let code = draw::code(tx, keys::ALPHANUMERIC, chars);
+            let (code, tries_left) = match purpose {
+                Purpose::LongReset => (long_code(tx), UNLIMITED_TRIES),
+                _ => (draw::code(tx, keys::ALPHANUMERIC, 8), CODE_TRIES),
+            };
             tx.put_until(&RESET_CODE, &ResetCode { digest: code_digest(tx, &code), tries_left }, end)?;
             code
         }
@@ -76,6 +78,13 @@ pub fn issue(tx: &mut Tx, req: IssueRequest) -> Result<Issued> {
         }
     };
     Ok(Issued { token, mail_id: tx.new_id() })
+}
+
+/// Returns 12 characters. The last two are digits, without which the request log would show the code in a page's path.
+fn long_code(tx: &mut Tx) -> String {
+    let mut code = draw::code(tx, keys::ALPHANUMERIC, 10);
+    code.push_str(&draw::code(tx, draw::DIGITS, 2));
+    code
 }
 
 /// Cancels one token of any purpose.

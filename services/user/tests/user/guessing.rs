@@ -19,8 +19,9 @@ fn guessable_passwords_are_refused_and_any_other_characters_are_accepted() {
     let on = with_imported_joe();
     let common =
         ["password", "PASSWORD", "12345678", "iloveyou", "ｐａｓｓｗｏｒｄ", "P@ssw0rd2027!", "passwordpassword"];
+    let padded = ["Summer2026!", "Welcome#27", "dragondragon"];
     let patterns = ["        ", "ééééééééé", "xyzxyzxyz", "mnopqrstuv", "9876543210"];
-    for password in [&common[..], &patterns, &[JOE, "Joe@Example.com1", "joe2027!"]].concat() {
+    for password in [&common[..], &padded, &patterns, &[JOE, "Joe@Example.com1", "joe2027!"]].concat() {
         assert!(set_password(&on, password).is_err_and(|error| error.is(&WEAK_PASSWORD)), "{password:?}");
     }
     for password in [STRONG, "830571946205", "雨の日に傘を忘れた", &keys::digest("64 characters")] {
@@ -86,7 +87,7 @@ fn a_stranger_who_keeps_guessing_cannot_stop_a_reset_or_the_sign_in_after_it() {
     guess();
     refused(change_password(&on, "U*U", STRONG, STRONG), TOO_MANY_LOGINS);
     let code = reset_code(&on);
-    assert_eq!(code.len(), 12);
+    assert!(code.len() == 12 && code[10..].bytes().all(|sign| sign.is_ascii_digit()), "{code}");
     (0..6).for_each(|_| drop(refused(reset(&on, "wrong", STRONG), BAD_TOKEN)));
     reset(&on, &code, STRONG).unwrap();
     refused(reset(&on, &code, STRONG), BAD_TOKEN);
