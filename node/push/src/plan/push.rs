@@ -85,6 +85,7 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
         database.edition = edition::key(project.edition());
     }
     sign_in::decide(planner, &mut step, &project.file);
+    sign_in::check_enrolment(&mut step, project);
     public_url::decide(&mut step.entry, project.edition())?;
     entry::compare(planner, &mut step, &definition.content)?;
     adoption::check(&step)?;

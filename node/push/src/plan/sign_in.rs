@@ -7,8 +7,11 @@ use super::planner::Planner;
 use crate::document::to_object;
 use crate::model::edition;
 use crate::model::file::File;
+use crate::model::kind::Kind;
+use crate::model::project::{Definition, Project};
 use crate::model::spec::{SignIn, Spec};
 use crate::model::step::{Action, Step};
+use serde_json::Value;
 
 pub(super) fn decide(planner: &Planner, step: &mut Step, file: &File) {
     let Spec::SignIn(listed) = &step.entry.spec else { return };
@@ -34,6 +37,23 @@ pub(super) fn decide(planner: &Planner, step: &mut Step, file: &File) {
         options = old;
     }
     entry.spec = SignIn { edition, ..options }.into();
+}
+
+/// Warns if a push begins to require a second factor, but the project has no mail with which users prove their address.
+pub(super) fn check_enrolment(step: &mut Step, project: &Project) {
+    let is_required = |spec: &Spec| {
+        let options = to_object(spec.sign_in());
+        options.get("require_second_factor").and_then(Value::as_bool) == Some(true)
+    };
+    let has_token = |mail: &Definition| {
+        let template = mail.spec.to_object();
+        template.get("text_content").and_then(Value::as_str).is_some_and(|text| text.contains("$verification_token"))
+    };
+    if is_required(&step.entry.spec) && !is_required(step.entry.old()) && !project.of_kind(Kind::Mail).any(has_token) {
+        let warning = "users must prove their address before they can set up the second factor, and the default \
+                       verification mail does not prove it. Put $verification_token into [mail.verification]";
+        step.entry.warnings.push(warning.into());
+    }
 }
 
 /// Returns the options after an implied entry has gone, if that changes them. It does when the last project that has

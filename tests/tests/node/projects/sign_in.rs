@@ -90,7 +90,8 @@ async fn a_restricted_session_reaches_no_data_and_no_code() -> Result<()> {
         "export default { fetch: (request) => Response.json({ known: request.headers.has('commons-user') }) }",
     )?;
     project.write("commons.toml", format!("{API}{SITE}sign_in.require_second_factor = true"))?;
-    project.done("push")?;
+    let pushed = project.run("push")?;
+    assert!(pushed.code == Some(0) && pushed.err.contains("$verification_token"), "{pushed:#?}");
     let mut user = project.http.clone();
     user.token = project.call("user.SignUp", ada("")).await?["access_token"].as_str().map(String::from);
     user.call("/v1/user/Read", &json!({})).await?.done()?;
