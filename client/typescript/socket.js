@@ -4,7 +4,7 @@ import { asCommonsError, nodeError } from "./transport.js";
 
 /**
  * @import { Attempt } from "./transport.js"
- * @typedef {{ id?: unknown, live?: true, time?: string, ignored_fields?: string[], item?: object, end?: true, error?: object }} Frame
+ * @typedef {{ id?: unknown, live?: true, time?: string, ignored_fields?: string[], item?: object, end?: true, error?: object, trace_id?: string }} Frame
  */
 
 /** A node sends a frame at least every 15 seconds, so a connection that is silent for this long is dead. */
@@ -130,7 +130,7 @@ export class SharedSocket {
     const inbox = this.#inboxes.get(frame.id);
     if (!inbox) return;
     this.hasAnswered = true;
-    if (frame.error) inbox.error = nodeError(frame.error);
+    if (frame.error) inbox.error = nodeError(frame.error, frame.trace_id);
     else inbox.frames.push(frame);
     inbox.wake();
     if (frame.error || frame.end) this.#release(frame.id);

@@ -54,7 +54,7 @@ export class CommonsError extends Error {
   readonly retryAfterMs: number;
   /** The key that the call was sent with. */
   readonly idempotencyKey: string | undefined;
-  /** The id under which `commons requests` finds the last try. It is absent unless a node sent the error over HTTP. */
+  /** The id under which `commons requests` finds the last try. It is absent unless a node sent the error. */
   readonly traceId?: string;
 }
 
@@ -93,7 +93,7 @@ export class Transport {
 
 export const IS_STREAM: object;
 export function asCommonsError(cause: unknown): CommonsError;
-export function nodeError(object: object): CommonsError;
+export function nodeError(object: object, traceId?: string): CommonsError;
 export function mayPass(error: CommonsError): boolean;
 export function encode(request: unknown): string;
 export function randomKey(): string;

@@ -36,14 +36,11 @@ export function asCommonsError(cause) {
   return new CommonsError({ detail: `no answer: ${cause.message}`, code: 0, reason: "no_answer", outcome: "unknown", source: "client" }, { cause });
 }
 
-/** Returns the error that a node sent as JSON. */
-export const nodeError = (object) => new CommonsError(object);
+/** Returns the error that a node sent as JSON, with the trace id that came beside it. */
+export const nodeError = (object, traceId) => Object.assign(new CommonsError(object), traceId && { traceId });
 
 /** Returns the error that a node sent in an HTTP response, with that response's trace id. */
-function responseError(object, response) {
-  const traceId = response.headers?.get("Commons-Trace-Id");
-  return Object.assign(new CommonsError(object), traceId && { traceId });
-}
+const responseError = (object, response) => nodeError(object, response.headers?.get("Commons-Trace-Id"));
 
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 

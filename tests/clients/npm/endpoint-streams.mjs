@@ -33,6 +33,9 @@ async function checkTransport(name, options) {
   ]) assert.deepEqual(await read(api.count(request)), expected, `${name}: ${JSON.stringify(request)}`);
   assert.equal(await cached(`${name} began`), "1");
 
+  const { traceId } = await api.count({ to: 0, end: "refuse" }).then((items) => items.next()).catch((error) => error);
+  assert.ok((await owner.account.readTrace({ id: traceId })).spans.length, name);
+
   // The generator stays near a reader that has stopped, and ends when that reader leaves.
   const flood = await api.count({ to: 1000, bytes: 100_000, key: `${name} flood` });
   await flood.next();

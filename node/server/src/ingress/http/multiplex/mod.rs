@@ -8,7 +8,7 @@
 //! | client | `{id, close: true}` | Ends the stream |
 //! | node | `{id, live: true, time, ignored_fields}` | The stream is live. `time` is the node's time just before it opened the stream |
 //! | node | `{id, item}` | An item |
-//! | node | `{id, end: true}`, `{id, error}` | The stream's last frame |
+//! | node | `{id, end: true}`, `{id, error, trace_id}` | The stream's last frame |
 //! | node | `{}` | A heartbeat, because a page cannot see pings |
 //!
 //! The socket itself has no rights. Each stream presents a token and is admitted like a request of its own. An item
@@ -205,9 +205,9 @@ impl Connection {
                 self.streams.remove(&id);
                 json!({"id": id, "end": true}).to_string()
             }
-            Event::Failed(error) => {
+            Event::Failed { error, trace_id } => {
                 self.streams.remove(&id);
-                json!({"id": id, "error": error}).to_string()
+                json!({"id": id, "error": error, "trace_id": trace_id}).to_string()
             }
         })
     }

@@ -9,12 +9,15 @@ use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
 use actors::env::{Env, SystemEnv};
 use axum::http::{HeaderValue, header, request::Parts};
 use sdk::runtime::Taker;
+use sdk::trace::within;
 use serde_json::Value;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 use wire::failed_at::FailedAt;
+use wire::frame::Trace;
 use wire::{Error, Kind, Rfc3339, error::reasons};
 
 /// The flow control window: the most bytes of items that have been sent but not yet acknowledged. A single larger item
@@ -46,8 +49,11 @@ pub enum Event {
         share: OwnedSemaphorePermit,
     },
     Ended,
-    /// The error object.
-    Failed(Value),
+    /// `trace_id` is the id under which the request log has the stream.
+    Failed {
+        error: Value,
+        trace_id: String,
+    },
 }
 
 /// Runs the stream to its end. The connection aborts this task when the client closes the stream or leaves.
@@ -59,8 +65,9 @@ pub async fn run(
     events: mpsc::Sender<(u64, Event)>,
 ) {
     let mut failed_at = FailedAt::default();
+    let context = ingress.calls.context_for(headers::traceparent(&parts.headers).unwrap_or_default().0);
     let ended = match set_headers(&mut parts, &opening) {
-        Ok(()) => forward(&ingress, &parts, opening, id, &events, &mut failed_at).await,
+        Ok(()) => forward(&ingress, &parts, opening, context, id, &events, &mut failed_at).await,
         Err(error) => Err(error),
     };
     let last = match ended {
@@ -68,7 +75,7 @@ pub async fn run(
         Err(error) => {
             let mut object = reply::object_for(&error, origin::credential(&parts));
             failed_at.add_to(&mut object);
-            Event::Failed(object)
+            Event::Failed { error: object, trace_id: sdk::hex(&context.trace) }
         }
     };
     let _ = events.send((id, last)).await;
@@ -96,13 +103,14 @@ async fn forward(
     ingress: &IngressState,
     parts: &Parts,
     Opening { path, request, .. }: Opening,
+    context: Trace,
     id: u64,
     events: &mpsc::Sender<(u64, Event)>,
     failed_at: &mut FailedAt,
 ) -> Result<(), Error> {
     let (arrived, opening) = (Instant::now(), call::OpeningTime::now(ingress));
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
-    let mut admitted = Admitted::named(ingress, parts, service, endpoint).await?;
+    let mut admitted = within(context, pin!(Admitted::named(ingress, parts, service, endpoint))).await?;
     let released = admitted.operation.released().clone();
     let at_endpoint = |error: Error| error.at(&released.id);
     let no_stream =
@@ -115,7 +123,7 @@ async fn forward(
     let ignored = [admitted.check_fields(&mut parsed)?, empty.0].concat();
     let (resolved, request) = admitted.prepare(parsed, arrived)?;
     let answer;
-    (answer, *failed_at) = admitted::run_detailed(ingress, &resolved, request).await;
+    (answer, *failed_at) = within(context, pin!(admitted::run_detailed(ingress, &resolved, request))).await;
     let IngressResponse::Items(mut items) = answer? else {
         return Err(no_stream());
     };

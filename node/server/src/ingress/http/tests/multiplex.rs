@@ -83,6 +83,7 @@ async fn streams_are_admitted_separately_and_a_rejection_ends_only_that_stream()
         client.send(frame.clone()).await;
         let answer = client.next().await;
         assert_eq!((&answer["id"], &answer["error"]["reason"]), (&json!(id), &json!(reason)), "{frame}");
+        assert_eq!(answer["trace_id"].as_str().map(str::len), Some(32), "{frame}");
     }
     assert_eq!((fake.seen().len(), ingress.gate.inside(Counted::Stream)), (1, 1));
 }
