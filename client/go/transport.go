@@ -23,6 +23,8 @@ const (
 	// These are the longest deadlines that a node accepts for an ordinary call, and for one that runs a function.
 	longestCall     = 60 * time.Second
 	longestFunction = 960 * time.Second
+	// A node looks for a worker for two seconds. A retry with less time would turn no_worker into an unknown outcome.
+	workerSearch = 3 * time.Second
 )
 
 // runsFunction matches `function.Call`, and the endpoints of installations, whose names have a hyphen.
@@ -68,7 +70,11 @@ func (c *Client) send(ctx context.Context, call outgoing, receive receiver) erro
 		}
 		c.current.Store((index + 1) % int32(len(c.options.URLs)))
 		delay := time.Duration(failure.RetryAfterMs)*time.Millisecond + pause/2 + time.Duration(rand.Int63n(int64(pause/2)))
-		if delay >= time.Until(deadline) || call.onlyOnce && known != NotRun {
+		needed := delay
+		if !isGiven && failure.Reason == "no_worker" {
+			needed += workerSearch
+		}
+		if needed >= time.Until(deadline) || call.onlyOnce && known != NotRun {
 			return failure
 		}
 		if !sleep(ctx, delay) {

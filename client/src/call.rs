@@ -18,7 +18,7 @@ use wire::endpoint::kind::EndpointKind;
 use wire::error::reasons;
 use wire::frame::{Frame, Kind, Trace};
 use wire::rpc::{self, Body, Call, RequestId};
-use wire::{Endpoint, Key, Outcome, Request, Source, codec};
+use wire::{Endpoint, Key, Outcome, Reason, Request, Source, codec};
 
 /// The longest deadline that a node honours, unless the call runs a function.
 const DEADLINE_MAX: Duration = Duration::from_secs(60);
@@ -28,6 +28,9 @@ const FUNCTION_DEADLINE_MAX: Duration = Duration::from_secs(16 * 60);
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// This service stores no replies, so a call that may have run would be paid for again if it were retried.
 const PAID_SERVICE: &str = "ai";
+const NO_WORKER: Reason = Reason::unavailable("no_worker");
+/// A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome.
+const WORKER_SEARCH: Duration = Duration::from_secs(3);
 
 /// A client of one cluster. It is cheap to clone, and clones share their connections, session and retry budget.
 #[derive(Clone)]
@@ -313,7 +316,8 @@ impl Client {
             // The first retry after a lost connection is not charged to the retry budget. A node that dies loses all
             // its calls in flight, which may be more than the budget covers.
             let is_free = tries == 0 && matches!(error, Error::Lost { .. });
-            if at >= retries_end || !(is_free || self.inner.budget.spend()) {
+            let needed = if self.deadline.is_none() && error.is(&NO_WORKER) { WORKER_SEARCH } else { Duration::ZERO };
+            if at + needed >= retries_end || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));
             }
             sleep_until(at).await;

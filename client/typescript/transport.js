@@ -5,6 +5,8 @@ const LONGEST_PAUSE_MS = 2000;
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** The longest deadline of a call that runs a function. */
 const FUNCTION_TIMEOUT_MS = 960_000;
+/** A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome. */
+const WORKER_SEARCH_MS = 3000;
 /** The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen. */
 const RUNS_FUNCTION = /^\/v1\/([\w-]+\.)*(function\/Call$|\w*-[\w-]*\/)/;
 const STILL_RUNNING_HINT = "The function may still be running. Set a longer `timeoutMs`, or call again with this error's `idempotencyKey`.";
@@ -164,7 +166,8 @@ export class Transport {
         if (!mayPass(error)) throw error;
         this.#current = (node + 1) % this.#urls.length;
         const waitMs = Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2));
-        if (performance.now() + waitMs >= deadline) throw error;
+        const neededMs = outlastsCall && error.reason === "no_worker" ? WORKER_SEARCH_MS : 0;
+        if (performance.now() + waitMs + neededMs >= deadline) throw error;
         if (isPaid && mayHaveRun && cause.cause?.code !== "ECONNREFUSED") throw error;
         await wait(waitMs, signal);
       }

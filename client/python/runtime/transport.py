@@ -26,6 +26,8 @@ _DEFAULT_TIMEOUT_S = 30.0
 # The longest deadlines that a node accepts for an ordinary call, and for one that runs a function.
 _ATTEMPT_TIMEOUT_S = 60.0
 _FUNCTION_TIMEOUT_S = 960.0
+# A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome.
+_WORKER_SEARCH_S = 3.0
 # The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen.
 _RUNS_FUNCTION = re.compile(r"/v1/([\w-]+\.)*(function/Call$|\w*-[\w-]*/)")
 _IDLE_CONNECTIONS_MAX = 16
@@ -167,7 +169,8 @@ class Transport:
                     raise
                 self._current = (index + 1) % len(self._nodes)
                 wait_s = max(error.retry_after_ms / 1000, pause_s * random.uniform(0.5, 1))
-                if time.monotonic() + wait_s >= deadline or (is_paid and known != "not_run"):
+                needed_s = _WORKER_SEARCH_S if error.reason == "no_worker" and not given_s else 0.0
+                if time.monotonic() + wait_s + needed_s >= deadline or (is_paid and known != "not_run"):
                     raise
             time.sleep(wait_s)
             pause_s = min(2 * pause_s, LONGEST_PAUSE_S)

@@ -106,6 +106,12 @@ async function lostAnswers(url: string, token: string, key: string) {
 
   const hanging: typeof fetch = (_, init) => new Promise((_, reject) => (init!.signal!.onabort = () => reject(init!.signal!.reason)));
   equal((await failure(new Commons({ fetch: hanging, timeoutMs: 20 }).cache.increment(request))).reason, "no_answer");
+
+  // A retry would begin too late to hear that there is still no worker.
+  const noWorker = JSON.stringify({ ...JSON.parse(REFUSAL), code: 503, reason: "no_worker", retry_after_ms: 28_000 });
+  let asked = 0;
+  const unserved: typeof fetch = async (...args) => (asked++ ? hanging(...args) : new Response(noWorker, { status: 503 }));
+  equal((await failure(new Commons({ fetch: unserved }).function.call({ name: "a" }))).outcome, "not_run");
 }
 
 async function streams(commons: Commons, topic: string) {
