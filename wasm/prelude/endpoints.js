@@ -6,7 +6,7 @@ import { encode, wellFormed } from "./encoding.js";
 import { Response, newResponse } from "./fetch.js";
 import { host } from "./host.js";
 import { sendItems } from "./items.js";
-import { innerRefusals, jsonOf } from "./network.js";
+import { innerRefusals, jsonOf, reachedLimits } from "./network.js";
 
 export const ENDPOINTS_ENTRYPOINT = "commons:endpoints";
 const DETAIL_CHARS_MAX = 1000;
@@ -35,7 +35,7 @@ export async function answerEndpoint(exports, body) {
     // Its text was not written for end users, and may quote what the code has sent.
     if (!innerRefusals.has(error)) throw error;
     const retryAfterMs = error.reason === "limit_reached" ? error.retry_after_ms : undefined;
-    return refuse(error.reason, caller === null ? error.detail : error.reason, { retryAfterMs });
+    return refuse(error.reason, caller === null ? error.detail : error.reason, { retryAfterMs }, reachedLimits.has(error));
   }
 }
 
@@ -54,13 +54,14 @@ function print(name, verb, value) {
 /**
  * A bad option does not fail the call, because the refusal matters more than its options.
  * @param {string} reason @param {string} detail @param {{ retryAfterMs?: number, data?: object }} [extras]
+ * @param {boolean} [isLimit] Whether the status is 429, whatever the endpoint declares.
  */
-function refuse(reason, detail, { retryAfterMs, data } = {}) {
+function refuse(reason, detail, { retryAfterMs, data } = {}, isLimit = false) {
   /** @param {string} why */
   const leaveOut = (why) => void host("log", '"warn"', `an option of the refusal ${reason} is left out: ${why}`);
   if (retryAfterMs !== undefined && !Number.isFinite(retryAfterMs)) retryAfterMs = leaveOut("retryAfterMs must be a number");
   if (data !== undefined && !isSmallObject(data)) data = leaveOut(`data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`);
-  return newResponse(jsonOf([reason, wellFormed(detail.slice(0, DETAIL_CHARS_MAX)), { retryAfterMs, data }]), { status: 400 });
+  return newResponse(jsonOf([reason, wellFormed(detail.slice(0, DETAIL_CHARS_MAX)), { retryAfterMs, data, isLimit }]), { status: 400 });
 }
 
 /** @param {unknown} value */

@@ -201,6 +201,9 @@ function parseReply(service, endpoint, reply) {
  */
 export const innerRefusals = new WeakSet();
 
+/** The errors of `asUser` that say that a limit is reached. An endpoint need not declare them. @type {WeakSet<object>} */
+export const reachedLimits = new WeakSet();
+
 /** The errors of `asUser` that say that the user's session has ended. @type {WeakSet<object>} */
 export const signOuts = new WeakSet();
 
@@ -209,7 +212,7 @@ function classified(error, prefix, service) {
   const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
   const isOfActor = service === "actor" && error.id === "actor.call";
   if (isRefusal && (isOfActor || (prefix && [403, 404].includes(error.code)))) innerRefusals.add(error);
-  if (prefix && error.reason === "limit_reached") innerRefusals.add(error);
+  if (prefix && error.reason === "limit_reached") [innerRefusals, reachedLimits].forEach((set) => set.add(error));
   if (prefix && error.code === 401 && !isRefusal && error.reason !== "sign_in_required") signOuts.add(error);
   return error;
 }

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use service_db::json_schema::{Defaults, Validator, fill_defaults};
 use service_support_guest::endpoint::{Contract, REFUSED};
 use service_support_guest::http::HttpResponse;
+use service_support_guest::rates::LIMIT_REACHED;
 use service_support_guest::reader::Reader;
 use service_support_guest::reasons::FAILED;
 use std::collections::BTreeMap;
@@ -126,7 +127,9 @@ impl Compiled {
         let (reason, detail, options): (String, String, Value) = serde_json::from_slice(body).map_err(unreadable)?;
         let undeclared =
             || FAILED.because(format!("the endpoint's errors do not declare the refusal {reason}: {detail}"));
-        let code = *self.errors.get(&reason).ok_or_else(undeclared)?;
+        // A limit that `asUser` has reached is declared elsewhere, for example by a table.
+        let is_limit = options["isLimit"].as_bool().unwrap_or_default();
+        let code = if is_limit { LIMIT_REACHED.code } else { *self.errors.get(&reason).ok_or_else(undeclared)? };
         // The detail may quote the caller, and a control character could start a `FailedAt`.
         let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
         Ok(with_options(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &options))
