@@ -5,7 +5,9 @@ import { keepUndefined } from "../../client/typescript/ids.js";
 import { endTimers, noticePrivateField, reportLostChanges } from "./actor-losses.js";
 import { describe } from "./console.js";
 import { rules } from "./edition.js";
+import { jsonOf } from "./encoding.js";
 import { afterJobs, edition, host, unhandled } from "./host.js";
+import { checkedOptions } from "./refusal-options.js";
 import { LossError, changedPrivateFields, isRecord, reportLoss, store, storeArgument, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
@@ -17,7 +19,6 @@ const TURN = { effects: 256, chars: 128 << 10, ms: 1000 };
 const CHARS_MAX = { state: 256 << 10, outcome: 512 << 10 };
 const REFUSAL_STATUSES = [400, 403, 404, 409, 422];
 const DETAIL_CHARS_MAX = 1000;
-const ACTOR_EXTRAS_WARNING = "an actor's refusal carries no retryAfterMs or data. Return them, and let the endpoint refuse";
 const LIST_MAX = 1000;
 
 /** @typedef {{ id: string, method: string, args: unknown, user: object | null, sender: string }} Message */
@@ -50,7 +51,7 @@ function scopeOf(actor) {
 const afterClear = (what) => new Error(`${what} after this.clear(), which deletes it when the method ends. Do that in a later message`);
 
 /**
- * The options of each refusal that only an endpoint passes on. They are not fields, because a subclass may use those names.
+ * The options of each refusal that has any. They are not fields, because a subclass may use those names.
  * @type {WeakMap<Refusal, { retryAfterMs?: number, data?: object }>}
  */
 export const refusalExtras = new WeakMap();
@@ -380,10 +381,7 @@ async function handle(Class, scope, stored, from) {
 function problemOf(error) {
   /** @param {string} detail */
   const cut = (detail) => detail.slice(0, DETAIL_CHARS_MAX).replace(/\p{Surrogate}/gu, "\ufffd");
-  if (error instanceof Refusal) {
-    if (refusalExtras.has(error)) host("log", '"warn"', ACTOR_EXTRAS_WARNING);
-    return { code: error.status, reason: error.reason, detail: cut(error.message) };
-  }
+  if (error instanceof Refusal) return { code: error.status, reason: error.reason, detail: cut(error.message) };
   if (error instanceof LimitError) return { code: 500, reason: "limit_exceeded", detail: error.message };
   return { code: 500, reason: "actor_failed", detail: cut(host("map_trace", "", cut(describe(error)))) };
 }
@@ -456,6 +454,10 @@ async function runTurn({ Class, root, methods, privateFields }, turn, env) {
       }
     } catch (error) {
       fields = `"error":${JSON.stringify(problemOf(error))}`;
+      if (error instanceof Refusal && refusalExtras.has(error)) {
+        const options = jsonOf(checkedOptions(error.reason, refusalExtras.get(error)));
+        fields += `,"result":${JSON.stringify({ "commons:refusal": options })}`;
+      }
     }
     outcomes += `${at ? "," : ""}{"id":${JSON.stringify(message.id)},${fields}}`;
     // The next message must not read the rows that the commit is about to delete.

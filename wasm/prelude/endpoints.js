@@ -2,15 +2,15 @@
 
 import { Refusal, refusalExtras } from "./actor.js";
 import { asUser } from "./as-user.js";
-import { encode, wellFormed } from "./encoding.js";
+import { jsonOf, wellFormed } from "./encoding.js";
 import { Response, newResponse } from "./fetch.js";
 import { host } from "./host.js";
 import { sendItems } from "./items.js";
-import { innerRefusals, jsonOf, reachedLimits } from "./network.js";
+import { innerRefusals, reachedLimits } from "./network.js";
+import { checkedOptions } from "./refusal-options.js";
 
 export const ENDPOINTS_ENTRYPOINT = "commons:endpoints";
 const DETAIL_CHARS_MAX = 1000;
-const DATA_BYTES_MAX = 4096;
 
 /** Fails a deploy unless every endpoint has a handler. @param {any} exports @param {string} names */
 export function checkEndpoints(exports, names = "") {
@@ -34,8 +34,8 @@ export async function answerEndpoint(exports, body) {
     if (error instanceof Refusal) return refuse(error.reason, error.message, refusalExtras.get(error));
     // Its text was not written for end users, and may quote what the code has sent.
     if (!innerRefusals.has(error)) throw error;
-    const retryAfterMs = error.reason === "limit_reached" ? error.retry_after_ms : undefined;
-    return refuse(error.reason, caller === null ? error.detail : error.reason, { retryAfterMs }, reachedLimits.has(error));
+    const extras = { retryAfterMs: error.retry_after_ms, data: error.data };
+    return refuse(error.reason, caller === null ? error.detail : error.reason, extras, reachedLimits.has(error));
   }
 }
 
@@ -52,25 +52,10 @@ function print(name, verb, value) {
 }
 
 /**
- * A bad option does not fail the call, because the refusal matters more than its options.
  * @param {string} reason @param {string} detail @param {{ retryAfterMs?: number, data?: object }} [extras]
  * @param {boolean} [isLimit] Whether the status is 429, whatever the endpoint declares.
  */
-function refuse(reason, detail, { retryAfterMs, data } = {}, isLimit = false) {
-  /** @param {string} why */
-  const leaveOut = (why) => void host("log", '"warn"', `an option of the refusal ${reason} is left out: ${why}`);
-  if (retryAfterMs !== undefined && !Number.isFinite(retryAfterMs)) retryAfterMs = leaveOut("retryAfterMs must be a number");
-  if (data !== undefined && !isSmallObject(data)) data = leaveOut(`data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`);
-  return newResponse(jsonOf([reason, wellFormed(detail.slice(0, DETAIL_CHARS_MAX)), { retryAfterMs, data, isLimit }]), { status: 400 });
-}
-
-/** @param {unknown} value */
-function isSmallObject(value) {
-  try {
-    const json = jsonOf(value);
-    // JSON escapes a lone surrogate, which the node could not read.
-    return json[0] === "{" && encode(json).byteLength <= DATA_BYTES_MAX && !/\\ud[89a-f]/.test(json.replaceAll("\\\\", ""));
-  } catch {
-    return false;
-  }
+function refuse(reason, detail, extras, isLimit = false) {
+  const options = { ...checkedOptions(reason, extras), isLimit };
+  return newResponse(jsonOf([reason, wellFormed(detail.slice(0, DETAIL_CHARS_MAX)), options]), { status: 400 });
 }

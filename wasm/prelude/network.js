@@ -3,7 +3,7 @@
 import { keepUndefined } from "../../client/typescript/ids.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
-import { decode, encode, wellFormed } from "./encoding.js";
+import { decode, encode, jsonOf, wellFormed } from "./encoding.js";
 import { AbortSignal as Signals } from "./events.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
 import { Permits, edition, host, inTurn, pending, request, send } from "./host.js";
@@ -175,9 +175,6 @@ export function failureOf(service, endpoint) {
   return (/** @type {import("./host.js").HostError} */ fields) =>
     Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` }, fields.failed_at && { failedAt: fields.failed_at });
 }
-
-/** @param {unknown} body */
-export const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
 /**
  * Parses a reply or an item of a stream, and logs the warnings of `db` in it.

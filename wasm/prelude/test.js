@@ -5,9 +5,9 @@ import { keepUndefinedId } from "../../client/typescript/ids.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { withPaging } from "./client.js";
 import { describe } from "./console.js";
-import { decode } from "./encoding.js";
+import { decode, jsonOf } from "./encoding.js";
 import { send, setTimeout, unhandled } from "./host.js";
-import { failureOf, jsonOf } from "./network.js";
+import { failureOf } from "./network.js";
 
 /** The entrypoint of a test file. It is also the service that the harness calls. */
 export const TEST_ENTRYPOINT = "commons:test";

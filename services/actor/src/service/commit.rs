@@ -6,7 +6,7 @@
 use super::inbox::{self, new_chain};
 use super::mutants::Mutant;
 use super::rows::*;
-use super::{calls, clear, events, workflow_engine};
+use super::{calls, clear, events, refusal_options, workflow_engine};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace;
@@ -98,7 +98,7 @@ pub fn apply_ahead(tx: &mut Tx, record: &mut Record, req: ApplyRequest, queued: 
 }
 
 fn for_caller(result: Json, error: Option<Problem>) -> Outcome {
-    Outcome::default().result(if error.is_none() { result } else { Json::default() }).error(error)
+    Outcome::default().result(refusal_options::kept(result, error.as_ref())).error(error)
 }
 
 /// Records that a turn with `attempted` messages has failed as a whole. The caller must replace `record.revision`.

@@ -21,6 +21,7 @@ mod post;
 pub mod presence;
 mod protection;
 mod ready;
+mod refusal_options;
 mod remote;
 pub mod rows;
 mod runner;

@@ -8,7 +8,7 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
 use super::script::Ran;
-use super::{ahead, finish, post, shared_read, spans, workers, workflow_engine};
+use super::{ahead, finish, post, refusal_options, shared_read, spans, workers, workflow_engine};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
@@ -72,7 +72,7 @@ pub async fn call_as(
     };
     // Other statuses, such as 401 or 503, would make a client sign in again or retry.
     let code = if REFUSAL_CODES.contains(&code) { code } else { FAILED.code };
-    Err(Error { code, reason: reason.into(), ..FAILED.because(detail) })
+    Err(refusal_options::attach(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &outcome.result))
 }
 
 fn retention(context: &Context) -> Duration {

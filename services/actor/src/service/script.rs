@@ -1,6 +1,7 @@
 //! Runs a class's script in the engine. The JavaScript side of this interface is `wasm/prelude/actor.js`.
 
 use super::load::label;
+use super::refusal_options;
 use super::rows::problem;
 use crate::api::*;
 use futures::FutureExt;
@@ -84,12 +85,15 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
 pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let body = wire::exact::print(serde_json::to_string(turn).expect("a turn is plain data"));
     let Report { result, logs } = run_confined(cx, loaded, body, Some(turn)).await?;
-    let output = match result {
+    let mut output: Result<Output, Problem> = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
         Err(Failure::Threw(why)) => Err(problem(CRASHED, why)),
         Err(failure) => Err(problem(CRASHED, failure.to_string())),
     };
+    if let Ok(output) = &mut output {
+        refusal_options::admit(cx, &mut output.outcomes);
+    }
     Ok(Ran { output, logs })
 }
 

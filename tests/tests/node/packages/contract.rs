@@ -37,7 +37,8 @@ export function Limit({ bad }) {
 const PURSE: &str = r#"export default class Purse extends Actor {
   state = { balance: 100 };
   debit({ amount }) {
-    if (amount > this.state.balance) throw new Refusal("insufficient_credit", "too little", { status: 409 });
+    const options = { status: 409, retryAfterMs: 1500, data: { asked: amount } };
+    if (amount > this.state.balance) throw new Refusal("insufficient_credit", "too little", options);
     return { balance: String(this.state.balance -= amount) };
   }
 }"#;
@@ -140,7 +141,9 @@ async fn check_refusals(host: &Project, name: &str) -> Result<()> {
     for (caller, detail) in
         [(host.http.clone(), "too little"), (with_token(&ann["access_token"]), "insufficient_credit")]
     {
-        assert_eq!(caller.call(&path("Debit"), &json!({"amount": 1000})).await?.json()?["detail"], detail);
+        let error = caller.call(&path("Debit"), &json!({"amount": 1000})).await?.json()?;
+        assert_eq!(error["detail"], detail);
+        assert!(error["retry_after_ms"] == 1500 && error["data"] == json!({"asked": 1000}), "{error}");
     }
     let undeclared = send(&host.http, &path("Undeclared"), JSON, "{}").await?;
     assert!(undeclared.code == 500 && undeclared.text().contains("insufficient_credit"), "{}", undeclared.text());

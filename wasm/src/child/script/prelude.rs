@@ -66,6 +66,7 @@ const MODULES: &[(&str, &str)] = modules![
     "node/util.js",
     "numbers.js",
     "races.js",
+    "refusal-options.js",
     "replay.js",
     "require.js",
     "rsa.js",

@@ -1,0 +1,29 @@
+// Checks the options of a `Refusal`, for endpoints and for actors.
+
+import { encode, jsonOf } from "./encoding.js";
+import { host } from "./host.js";
+
+const DATA_BYTES_MAX = 4096;
+
+/**
+ * Returns the options that are valid. A bad option does not fail the call, because the refusal matters more than its options.
+ * @param {string} reason @param {{ retryAfterMs?: number, data?: object }} [options]
+ */
+export function checkedOptions(reason, { retryAfterMs, data } = {}) {
+  /** @param {string} why */
+  const leaveOut = (why) => void host("log", '"warn"', `an option of the refusal ${reason} is left out: ${why}`);
+  if (retryAfterMs !== undefined && !Number.isFinite(retryAfterMs)) retryAfterMs = leaveOut("retryAfterMs must be a number");
+  if (data !== undefined && !isSmallObject(data)) data = leaveOut(`data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`);
+  return { retryAfterMs, data };
+}
+
+/** @param {unknown} value */
+function isSmallObject(value) {
+  try {
+    const json = jsonOf(value);
+    // JSON escapes a lone surrogate, which the node could not read.
+    return json[0] === "{" && encode(json).byteLength <= DATA_BYTES_MAX && !/\\ud[89a-f]/.test(json.replaceAll("\\\\", ""));
+  } catch {
+    return false;
+  }
+}
