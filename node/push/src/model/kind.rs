@@ -156,7 +156,7 @@ impl Kind {
             Kind::SignIn => Keys::InsideRequest,
             Kind::Provider => without(&["name"]),
             Kind::Spam => without(&[]),
-            Kind::Installation => Keys::Listed(&["source", "commit", "grants", "env"]),
+            Kind::Installation => Keys::Listed(&["source", "commit", "grants", "env", "workers"]),
             Kind::Function => of_code(&[
                 "name",
                 "source",
@@ -170,7 +170,10 @@ impl Kind {
                 "public",
                 "file",
             ]),
-            Kind::Actor => of_code(&["class", "source", "runtime", "open", "env_vars"]),
+            Kind::Actor => Keys::OfRequest {
+                except: &["class", "source", "runtime", "open", "env_vars"],
+                more: &["file", "env", "workers"],
+            },
             Kind::Workflow => of_code(&["name", "source", "runtime", "env_vars"]),
             Kind::App => {
                 Keys::Listed(&["folder", "build", "scopes", "env", "publishable", "limit", "repo", "branch", "path"])

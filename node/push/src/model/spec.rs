@@ -37,6 +37,8 @@ documents! {
         max_attempts: u64,
         backoff_ms: u64,
         max_backoff_ms: u64,
+        /// Whether a class of actors stays with the workers that run it. A plan removes this key.
+        workers: bool,
         /// A plan adds these two.
         edition: Edition,
         release: String,
@@ -89,6 +91,8 @@ documents! {
         commit: String,
         grants: Vec<String>,
         env: Map<String>,
+        /// Sets `workers` for each of the package's classes of actors.
+        workers: bool,
         interface: Interface,
     }
 

@@ -2,7 +2,7 @@
 
 use super::planner::{Planner, Resolved};
 use super::{kinds, unlisted};
-use crate::document::{Document, to_json, to_value};
+use crate::document::{Document, Field, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
@@ -57,6 +57,10 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
         entry.warnings.extend(shared);
         return Ok(());
     }
+    let workers = if let Spec::Code(code) = &mut entry.spec { code.workers.unset() } else { Field::default() };
+    if workers.mistyped().is_some() {
+        return invalid("workers: must be true or false");
+    }
     step.declared = declared(entry)?;
     kinds::prepare(planner, entry, content.as_ref().map_err(Error::clone)?)?;
     // Comparing with the account detects changes to the keys that the service returns, so the digest normally omits
@@ -76,13 +80,20 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
         && entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest())
         && entry.note.inputs == step.inputs;
     if entry.has_workers() {
+        if *workers {
+            return Ok(());
+        }
         if entry.note.inputs == step.inputs && !planner.options.force {
             entry
                 .warnings
                 .push("workers run this class. If they have stopped for good, --force deploys the script again".into());
             return Ok(());
         }
-        entry.warnings.push("workers run this class, but the script replaces them until they are restarted".into());
+        entry.warnings.push(
+            "workers run this class, but the script replaces them until they are restarted. \
+             `workers = true` prevents that"
+                .into(),
+        );
     }
     // These two keys are not in the digest, which therefore tells whether anything else has changed.
     if let Spec::Code(code) = &mut entry.spec {

@@ -110,6 +110,14 @@ fn package(tools: &Tools, host: &File, name: &str, options: &Options) -> Result<
     if options.is_simulation && package.file.root.service.main.is_given() {
         package.file.root.service.edit().workers.unset();
     }
+    if let Some(settings) = host.root.services.get(name) {
+        if settings.workers.mistyped().is_some() {
+            return invalid("workers: must be true or false");
+        }
+        if let Some(classes) = package.file.root.actors.typed_mut().filter(|_| *settings.workers) {
+            classes.values_mut().for_each(|class| class.workers.set(true));
+        }
+    }
     let outline =
         Project { deployable: Some(package.deployable(tools)?), ..Project::outline(tools, &package.as_project()) };
     let mut project = with_files(tools, outline, options)?;

@@ -59,7 +59,23 @@ async fn workers_keep_a_class_until_its_script_changes() -> Result<()> {
     assert_eq!(runtime().await?, "worker");
 
     assert_has(&host.done("push --force --dry-run")?, &[r#""worker" -> "js""#]);
-    add(&host, "a-one", &[("counter.js", &script(-2))], &[])?;
+
+    // With `workers = true`, in the host or in the class's entry, the workers keep the class despite an edit.
+    let edit_host = |old: &str, new: &str| {
+        let text = std::fs::read_to_string(host.folder.join("commons.toml"))?;
+        host.write("commons.toml", text.replace(old, new))?;
+        anyhow::Ok(())
+    };
+    edit_host("[services.a-one]", "[services.a-one]\nworkers = true")?;
+    add(&host, "a-one", &[("counter.js", &script(-3))], &[])?;
+    host.done("push --force")?;
+    assert_eq!(runtime().await?, "worker");
+    edit_host("workers = true", "")?;
+    let with_workers = format!("{file}\nworkers = true");
+    install(&host, "a-one", &[("commons.toml", &with_workers), ("counter.js", &script(-4))], &[])?;
+    assert_eq!(runtime().await?, "worker");
+
+    add(&host, "a-one", &[("commons.toml", &file), ("counter.js", &script(-2))], &[])?;
     let pushed = host.run("push")?;
     assert_has(&(pushed.out + &pushed.err), &["workers run this class", r#""worker" -> "js""#]);
     assert_eq!(runtime().await?, "js");
