@@ -12,7 +12,9 @@ use clap::Subcommand;
 use client::Client;
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
+use service_support_guest::endpoint::PROJECT_PREFIX;
 use service_support_guest::logs::LogLine;
+use service_support_guest::reasons::NOT_FOUND;
 
 #[derive(Subcommand)]
 pub enum Verb {
@@ -83,15 +85,19 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             output::show(format, &reply["response"], table::show)
         }
         Verb::Logs { name, follow: true, .. } => {
-            let mut lines = connect().await?.stream_json("function", "Tail", &json!({ "name": name })).await?;
+            let client = connect().await?;
+            let name = function_for(&client, name).await;
+            let mut lines = client.stream_json("function", "Tail", &json!({ "name": name })).await?;
             while let Some(line) = lines.next().await {
                 output::show_item(format, &line?, log_line)?;
             }
             Ok(())
         }
         Verb::Logs { name, build, .. } => {
+            let client = connect().await?;
+            let name = function_for(&client, name).await;
             let request = json!({ "name": name, "logs_type": if build { "build" } else { "runtime" } });
-            let reply = ask(&connect().await?, "Logs", request).await?;
+            let reply = ask(&client, "Logs", request).await?;
             output::show(format, &reply, |reply| printable(&text(reply, "logs")))
         }
         Verb::List => {
@@ -122,6 +128,13 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             output::show(format, &reply, |_| format!("deleted {name}"))
         }
     }
+}
+
+/// Returns `name`, unless no function has that name and a project's `[api]` does. Then it returns the API's function.
+async fn function_for(client: &Client, name: String) -> String {
+    let of_api = format!("{PROJECT_PREFIX}{name}");
+    let is_missing = ask(client, "Describe", json!({ "name": name })).await.is_err_and(|error| error.is(&NOT_FOUND));
+    if is_missing && ask(client, "Describe", json!({ "name": of_api })).await.is_ok() { of_api } else { name }
 }
 
 async fn ask(client: &Client, endpoint: &str, request: Value) -> Result<Value, client::Error> {

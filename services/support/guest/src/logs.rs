@@ -131,7 +131,7 @@ impl std::fmt::Display for LogLine {
 }
 
 /// Replaces the engine's name for a script in stack traces by `file`, unless that is empty.
-pub(crate) fn name_script(logged: &mut [(String, String)], file: &str) {
+pub(crate) fn name_script<'a>(texts: impl Iterator<Item = &'a mut String>, file: &str) {
     /// This bounds how much one invocation's log can grow.
     const FRAMES_MAX: usize = 200;
     let mut frames = 0..FRAMES_MAX;
@@ -140,7 +140,7 @@ pub(crate) fn name_script(logged: &mut [(String, String)], file: &str) {
         let is_frame = before.trim_start().starts_with("at ") && before.ends_with([' ', '(']);
         (is_frame && frames.next().is_some()).then(|| format!("{before}{file}:{position}"))
     };
-    for (_, text) in logged.iter_mut().filter(|_| !file.is_empty()) {
+    for text in texts.filter(|_| !file.is_empty()) {
         *text = text.split_inclusive('\n').map(|line| rename(line).unwrap_or_else(|| line.into())).collect();
     }
 }

@@ -95,7 +95,7 @@ impl<'code> Guest<'code> {
         let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
         let result =
             trace::within(inside, pin!(self.attempt(cx, context, request, effects, visitor, &mut logged))).await;
-        let result = effects.conclude(result, &mut logged);
+        let mut result = effects.conclude(result, &mut logged);
         if has_weak_key && !effects.writes().is_empty() {
             logged.extend(visitors::warn_of_key(cx, &self.label).map(|warning| ("warn".into(), warning)));
         }
@@ -103,7 +103,8 @@ impl<'code> Guest<'code> {
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
         }
-        logs::name_script(&mut logged, &self.settings.file);
+        let detail = result.as_mut().err().map(|error| &mut error.detail);
+        logs::name_script(detail.into_iter().chain(logged.iter_mut().map(|(_, text)| text)), &self.settings.file);
         if !logged.is_empty() && effects.announcement.make().await.is_err() {
             logged.clear();
         }

@@ -3,6 +3,7 @@
 use super::{Project, host, install, node};
 use anyhow::Result;
 use serde_json::{Value, json};
+use tests::cli::commons_in;
 use tests::http::{Http, Reply};
 
 /// `Debit` takes the main fields of `wallet.Debit`, and refuses for the same reason.
@@ -107,6 +108,9 @@ async fn declared_endpoints_read_requests_and_refuse_as_a_built_in_one_does() ->
 
     check_refusals(&host, "my-wallet").await?;
     check_refusals(&host, "own-wallet").await?;
+    let token = host.http.token.as_deref().unwrap_or_default();
+    let logs = commons_in(vec![], ["--node", &host.node, "--token", token, "function", "logs", "own-wallet"])?;
+    assert_eq!(logs.code, Some(0), "{logs:?}");
 
     // The short time limit comes last, so that no other case depends on the machine's speed.
     push(&host, 1)?;

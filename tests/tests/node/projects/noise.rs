@@ -32,7 +32,8 @@ async fn the_request_log_hides_the_push_and_names_users_and_files() -> Result<()
     let (sender, ids) = std::sync::mpsc::channel();
     let client = client::Client::builder().node(&project.node).token(token).connect().await?;
     let client = client.on_failure(move |_, id| sender.send(id.to_string()).unwrap());
-    assert!(client.call_json("function", "Call", &json!({"name": "close"})).await.is_err());
+    let error = client.call_json("function", "Call", &json!({"name": "close"})).await.unwrap_err();
+    assert!(error.answer().is_some_and(|error| error.detail.contains("code/server.ts:2:")), "{error:?}");
     assert_has(&cli(&format!("requests {}", ids.try_recv()?))?.out, &["jammed", "code/server.ts:2:"]);
     Ok(())
 }
