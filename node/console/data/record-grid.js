@@ -9,6 +9,7 @@ import { columnChoice, rankedFields } from "./columns.js";
 import { fieldsOf } from "./definition.js";
 import { exportDialog } from "./export.js";
 import { cell, grid } from "./grid.js";
+import { nearestRows, SCORE, vectorProgress } from "./meaning.js";
 import { edit, readRows, recordCell, remove, removeAll, setField, shownId } from "./records.js";
 import { quoted, wordQuery, wordsOf } from "./words.js";
 
@@ -26,6 +27,8 @@ const SAMPLE_RECORDS = 100;
 export function recordGrid(context, table, [name, id]) {
   const [fields, users, choice] = [fieldsOf(table), addressBook(context), columnChoice(`${context.caller.account}/${table.name}`)];
   const search = input({ name: "query", value: name && `${quoted(name)} == $id`, placeholder: "Words, or age >= 18 and city == 'London'" });
+  const embedded = table.definition?.vector?.from;
+  const meaning = embedded ? input({ name: "near", placeholder: `A question about “${embedded}”` }) : undefined;
   const orderBy = input({ name: "orderBy", placeholder: "Time of creation" });
   const order = select([["", "Ascending"], ["desc", "Descending"]], { name: "order" });
   /** @type {Row} The request of the page that is shown. */
@@ -47,6 +50,9 @@ export function recordGrid(context, table, [name, id]) {
     return query;
   }
 
+  /** @type {(request: Row, signal: AbortSignal) => ReturnType<typeof readRows>} */
+  const read = (request, signal) => (request.near ? nearestRows : readRows)(table, request, signal);
+
   /** @type {(name: string, at: number) => Column} */
   function column(name, at) {
     const direction = shown.orderBy === quoted(name) && (shown.order ? "descending" : "ascending");
@@ -59,24 +65,37 @@ export function recordGrid(context, table, [name, id]) {
       // A phone shows only the first columns, so the first one opens the record, unless it is a link already.
       return at > 0 || value.tagName === "A" ? value : button(value, () => edit(table, row, records.refresh), "opener");
     };
+    if (shown.near) return [name.trim() || '""', content];
     return [button(name.trim() || '""', sort, "sort"), content, "", { "aria-sort": direction }];
   }
 
   const records = grid(context.signal, {
     label: "Records",
-    filters: [h("div.main", field("Search or query", search, "")), field("Sort by", orderBy, ""), field("Order", order, "")],
-    async load({ query = "", ...rest }, signal) {
+    filters: [
+      meaning ? h("div.main", field("Search by meaning", meaning, "")) : "",
+      h("div.main", field("Search or query", search, "")),
+      field("Sort by", orderBy, ""),
+      field("Order", order, ""),
+    ],
+    async load({ query = "", near = "", ...rest }, signal) {
       // A cursor continues the query that it came from.
-      const request = rest.cursor ? { ...shown, ...rest } : { ...rest, ...(await queryFor(query.trim(), signal)) };
-      const [page, all] = await Promise.all([readRows(table, request, signal), call("db/Count", { table: table.name }, signal)]);
+      const request = rest.cursor ? { ...shown, ...rest } : { ...rest, near: near.trim() || undefined, ...(await queryFor(query.trim(), signal)) };
+      const [page, all] = await Promise.all([read(request, signal), call("db/Count", { table: table.name }, signal)]);
+      // A search can notice a new model and start a rebuild, so the progress is read after it.
+      const progress = meaning && (await vectorProgress(table, signal));
       const objects = page.rows.map(({ record }) => record);
       const withUsers = await users.loadFields(objects, fields);
       if (!signal.aborted) [shown, userFields] = [request, withUsers];
       if (objects.length > 0) choice.add(rankedFields(objects, [...fields, ...withUsers.map((name) => ({ name, target: "users" }))]));
-      const notes = [`${plural(all.count, "record")} in the table`, name && `$id is ${id}`, choice.hidden() > 0 && plural(choice.hidden(), "hidden column")];
-      return { ...page, warnings: [...cautions, ...page.warnings], note: notes.filter(Boolean).join(" · ") };
+      const notes = [
+        `${plural(all.count, "record")} in the table`,
+        progress?.note,
+        name && `$id is ${id}`,
+        choice.hidden() > 0 && plural(choice.hidden(), "hidden column"),
+      ];
+      return { ...page, warnings: [...cautions, ...page.warnings, ...(progress?.warnings ?? [])], note: notes.filter(Boolean).join(" · ") };
     },
-    columns: () => choice.shown().map(column),
+    columns: () => [...(shown.near ? [SCORE] : []), ...choice.shown().map(column)],
     key: shownId,
     actions: (row) => [["Edit", () => edit(table, row, records.refresh)], ["Delete", () => remove(table, row, records.refresh)]],
     bulk: (rows) => [
@@ -87,6 +106,6 @@ export function recordGrid(context, table, [name, id]) {
   });
 
   const exportAll = (/** @type {Row} */ request) =>
-    exportDialog(table.name, choice.shown(), (cursor) => readRows(table, { ...request, cursor, limit: 1000, expand: [] }, context.signal));
+    exportDialog(table.name, choice.shown(), (cursor) => read(request.near ? request : { ...request, cursor, limit: 1000, expand: [] }, context.signal));
   return Object.assign(records, { tools: [button("Columns", () => choice.edit(records.refresh)), button("Export", () => exportAll(shown))] });
 }

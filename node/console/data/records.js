@@ -34,7 +34,16 @@ export async function readRows(table, request, signal) {
     if (error.body?.reason !== "expansion_too_large") throw error;
     return read({});
   });
-  const rows = page.records.map((/** @type {Row} */ found, /** @type {number} */ at) => {
+  return { rows: rowsOf(table, page), cursor: page.cursor, warnings: page.warnings ?? [] };
+}
+
+/**
+ * @param {Table} table
+ * @param {Row} page The reply of `db.Read` or `db.Search`.
+ * @returns {Row[]}
+ */
+export function rowsOf(table, page) {
+  return page.records.map((/** @type {Row} */ found, /** @type {number} */ at) => {
     const { _expand: related = {}, ...record } = found;
     // A renamed field is shown and edited only under its current name.
     const renamed = table.definition?.renamed;
@@ -42,7 +51,6 @@ export async function readRows(table, request, signal) {
     // In a standalone table, `_expand` is an ordinary field.
     return { record: table.database ? record : found, related, version: page.versions[at] };
   });
-  return { rows, cursor: page.cursor, warnings: page.warnings ?? [] };
 }
 
 /**

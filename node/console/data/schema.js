@@ -16,7 +16,7 @@ const TYPES = ["string", "integer", "number", "boolean", "array", "object"];
 const EFFECTS = [["restrict", "Refuse the deletion"], ["cascade", "Delete this record too"], ["unset", "Remove the field"]];
 const STANDALONE = "A standalone table has no schema. The tables of a database have one: choose “New table” and a name such as `shop/orders`.";
 const SETTER_HELP = "`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule. If it is empty, whoever may write the record sets it.";
-const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `rules`, `limits`, `indexes`, `search` and `topic`.";
+const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `rules`, `limits`, `indexes`, `search`, `vector` and `topic`.";
 const STRICT_HELP = "A strict database refuses a query, a rule or an index with a misspelt field. Any other only warns of it.";
 const LOOKUP_HELP = 'The lists that rules can test with `in`, such as `"joined": "members.team where user == $user"`.';
 
