@@ -6,6 +6,9 @@ use crate::error::{Result, invalid};
 use serde_json::Value;
 use wire::Edition;
 
+/// The scope or grant that a table with `vector.from` needs.
+pub(crate) const EMBED_SCOPE: &str = "ai:Embed";
+
 documents! {
     /// `[databases.NAME]`. A table that is removed keeps its records.
     pub struct Database {
@@ -27,6 +30,7 @@ documents! {
         /// The user's JSON Schema.
         schema: Value,
         search: Vec<String>,
+        vector: Vector,
         indexes: Vec<Index>,
         rules: Rules,
         topic: String,
@@ -36,6 +40,14 @@ documents! {
         split_rows: i64,
         max_rows: i64,
         scan_rows: i64,
+    }
+
+    /// Where a table's vectors come from. It has either `from` or `field`.
+    pub struct Vector {
+        /// The field whose text `db` sends to the model.
+        from: String,
+        /// The field in which the application writes its own vectors.
+        field: String,
     }
 
     pub struct Rules {
@@ -89,6 +101,22 @@ impl Table {
     pub fn names<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
         let own = self.current(name);
         self.renamed.keys().map(String::as_str).filter(|old| self.current(old) == own).chain([own]).collect()
+    }
+
+    /// Returns the current name of the field in which the application writes vectors.
+    pub fn vector_field(&self) -> Option<&str> {
+        self.vector.field.nonzero().map(|field| self.current(field))
+    }
+
+    /// Returns the current name of the field whose text `db` embeds.
+    pub(crate) fn embedded_field(&self) -> Option<&str> {
+        self.vector.from.nonzero().map(|field| self.current(field))
+    }
+
+    /// Returns whether the table embeds a field that its `old` definition does not.
+    pub(crate) fn starts_embedding(&self, old: &Table) -> bool {
+        let before = old.embedded_field().map(|field| self.current(field));
+        self.embedded_field().is_some_and(|field| Some(field) != before)
     }
 
     /// Returns the table's own topic, which may be empty, and that of its declared triggers.

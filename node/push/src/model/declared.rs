@@ -58,7 +58,8 @@ fn reversed_renames(earlier: &Table, live: &Table) -> Map<String> {
     let mut renamed = earlier.renamed.cloned();
     for old in live.renamed.keys() {
         let all = live.names(old);
-        let is_known = |name: &&&str| earlier.names(name).len() > 1 || is_defined(earlier, name);
+        let is_known =
+            |name: &&&str| earlier.names(name).len() > 1 || is_defined(earlier, name) || is_in_vector(earlier, name);
         let is_first = |name: &&&str| live.renamed.values().all(|new| new != **name);
         let own = earlier.current(all.iter().find(is_known).or(all.iter().find(is_first)).unwrap_or(&all[0]));
         for name in all.iter().filter(|name| **name != own) {
@@ -153,16 +154,21 @@ fn defined(table: &Table) -> impl Iterator<Item = &str> {
     json_schema::properties(&table.schema).chain(declared).chain(json_schema::required(&table.schema))
 }
 
-fn is_defined(table: &Table, name: &str) -> bool {
+pub(crate) fn is_defined(table: &Table, name: &str) -> bool {
     defined(table).any(|field| field == name)
 }
 
-/// Returns whether a table's rules, indexes or search name one of its own fields.
+fn is_in_vector(table: &Table, name: &str) -> bool {
+    *table.vector.from == name || *table.vector.field == name
+}
+
+/// Returns whether a table's rules, indexes, search or vector name one of its own fields.
 fn is_read(table: &Table, name: &str) -> bool {
     let rules = table.rules.by_verb().into_iter().map(|(_, rule)| rule);
     let unquoted = rules.flat_map(|rule| rule.split(['\'', '"']).step_by(2));
     let words = unquoted.flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !"_.$".contains(c)));
     let mut paths = words.chain(table.search.iter().map(String::as_str));
     paths.any(|path| path.split('.').next() == Some(name))
+        || is_in_vector(table, name)
         || table.indexes.iter().any(|index| indexes::has_field(index, |field| field == name))
 }

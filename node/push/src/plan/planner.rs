@@ -2,6 +2,7 @@
 
 use crate::document::{Field, Object};
 use crate::error::{Error, Problem, Result, invalid, refused};
+use crate::model::database::EMBED_SCOPE;
 use crate::model::edition::Policy;
 use crate::model::kind::{Kind, Name};
 use crate::model::notes::Note;
@@ -101,6 +102,9 @@ impl<'a> Planner<'a> {
         let gets_topic = new.tables.iter().any(|(name, it)| !it.topic.is_empty() && it.topic != old.table(name).topic);
         if gets_topic && new.policy().topics_need_scope {
             self.need(&["event:Publish"])?;
+        }
+        if new.tables.iter().any(|(name, table)| table.starts_embedding(old.table(name))) {
+            self.need(&[EMBED_SCOPE])?;
         }
         if let Some(hook) = step.entry.spec.sign_in().before_sign_up.nonzero().filter(|_| step.is_change()) {
             let (service, endpoint) = hook.split_once('.').unwrap_or(("function", "Call"));

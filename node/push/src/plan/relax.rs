@@ -61,6 +61,12 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
         if table.search.is_empty() && wanted.search.is_given() {
             table.search = wanted.search.clone();
         }
+        // Migrations may write the vectors. A field that the old code knows stays in its records until the switch.
+        let is_unknown =
+            |field: &str| !wanted.names(field).into_iter().any(|it| declared::is_defined(old.table(name), it));
+        if table.vector.is_absent() && wanted.vector_field().is_some_and(is_unknown) {
+            table.vector = wanted.vector.clone();
+        }
         if migrates {
             admit_migrations(table, wanted, &conditions);
         }
@@ -111,6 +117,7 @@ fn switch(old: &Database, new: &Database) -> Database {
     keep_ids(&mut stage, new, old);
     hide_dropped_fields(&mut stage, old, new);
     keep_triggers(&mut stage, old);
+    keep_vectors(&mut stage, old, new);
     if stage != *new && !*old.strict {
         stage.strict.unset();
     }
@@ -121,6 +128,21 @@ fn switch(old: &Database, new: &Database) -> Database {
 fn keep_triggers(stage: &mut Database, old: &Database) {
     for (name, table) in stage.tables_mut().filter(|(name, _)| !old.table(name).triggers.is_empty()) {
         table.triggers.edit().extend(old.table(name).triggers.cloned());
+    }
+}
+
+/// Keeps the old `vector` of a table if the new release removes it or deletes its vectors. The old code still needs
+/// them, and so does a release that fails. Any other change is left for `db` to accept or refuse now.
+fn keep_vectors(stage: &mut Database, old: &Database, new: &Database) {
+    for (name, table) in stage.tables_mut() {
+        let [before, after] = [old, new].map(|database| database.table(name));
+        let is_ended = match before.vector_field() {
+            Some(field) => after.vector.is_absent() || after.is_dropped(field),
+            None => before.embedded_field().is_some(),
+        };
+        if is_ended {
+            table.vector = before.vector.clone();
+        }
     }
 }
 
@@ -173,6 +195,10 @@ fn narrowed(mut stage: Database, new: &Database) -> Database {
         if let Some(wanted) = new.tables.get(name) {
             table.schema.set(wanted.schema.cloned());
             table.indexes.set(wanted.indexes.cloned());
+            // The new schema may lack the field that the old release embeds.
+            if table.embedded_field().is_some_and(|field| !declared::is_defined(wanted, wanted.current(field))) {
+                table.vector = wanted.vector.clone();
+            }
         }
     }
     stage
@@ -310,6 +336,33 @@ mod tests {
         ] {
             let stage = switched(&old, &database("same", "true", &["email"]));
             assert_eq!(*stage.table("t").rules.read, expected, "{old:?}");
+        }
+    }
+
+    #[test]
+    fn no_stage_before_the_last_deletes_vectors() {
+        let from = |field: &str| json!({"vector": {"from": field}});
+        let own = |field: &str| json!({"vector": {"field": field, "dimensions": 3}});
+        let with = |mut table: Value, key: &str, value: Value| {
+            table[key] = value;
+            table
+        };
+        let in_records = json!({"schema": {"properties": {"a": {}}}});
+        // Each row has the old and the new table, and the tables whose `vector` applies before and during the switch.
+        for (old, new, expected) in [
+            (json!({}), from("a"), [json!({}), from("a")]),
+            (json!({}), own("a"), [own("a"), own("a")]),
+            (in_records, own("a"), [json!({}), own("a")]),
+            (from("a"), json!({}), [from("a"), from("a")]),
+            (from("a"), from("b"), [from("a"), from("a")]),
+            (own("a"), json!({}), [own("a"), own("a")]),
+            (own("a"), with(own("b"), "renamed", json!({"a": "b"})), [own("a"), own("b")]),
+            (own("a"), with(from("b"), "dropped", json!(["a"])), [own("a"), own("a")]),
+        ] {
+            let [old, new] = [old, new].map(|table| Database::parse(json!({"tables": {"t": table}})));
+            let stages = [prepared(&old, &new, false), switched(&old, &new)];
+            let found = stages.map(|stage| stage.table("t").vector.clone());
+            assert_eq!(found, expected.map(|table| Table::parse(table).vector), "{old:?} {new:?}");
         }
     }
 }

@@ -107,6 +107,7 @@ impl Project {
                 (Kind::Table, "renamed" | "backfill" | "dropped") => {
                     "only the tables of a database have this. Use a migration".into()
                 }
+                (Kind::Table, "vector") => "only the tables of a database have this".into(),
                 _ => unknown(key, known.clone()),
             };
             self.refuse(&[path, std::slice::from_ref(key)].concat(), why);

@@ -3,6 +3,7 @@
 use super::{bundles, endpoints, tree};
 use crate::document::{Document, Map};
 use crate::error::{Result, invalid};
+use crate::model::database::EMBED_SCOPE;
 use crate::model::file::{self, File, Mistake};
 use crate::model::package::{PACKAGE_KEYS, Package};
 use crate::model::project::Project;
@@ -58,10 +59,23 @@ fn mistakes(tools: &Tools, file: &File, endpoints: &Map<Endpoint>) -> Vec<String
     if !file.environments.is_empty() {
         found.push(file.mistake(&["environments".into()], "a package has none. Its installer sets its env"));
     }
+    found.extend(undeclared_embedding(file));
     found.extend(endpoints::mistakes(file, endpoints).iter().map(Mistake::to_string));
     if (file.root.service.main.is_absent() && !*file.root.service.workers) || file.root.endpoints.is_empty() {
         let why = "a package needs at least one [endpoints.NAME], and `main`, the script that exports them, or `workers = true`";
         found.push(file.mistake(&["service".into()], why));
     }
     found
+}
+
+/// Describes a table whose embeddings would cost the host money without its installer's consent.
+fn undeclared_embedding(file: &File) -> Option<String> {
+    if file.root.service.needs.iter().any(|need| need == EMBED_SCOPE) {
+        return None;
+    }
+    file.root.databases.iter().find_map(|(database, definition)| {
+        let (table, _) = definition.tables.iter().find(|(_, table)| table.embedded_field().is_some())?;
+        let path = ["databases", database.as_str(), "tables", table.as_str(), "vector"].map(String::from);
+        Some(file.mistake(&path, &format!("`from` calls the host's model, so add {EMBED_SCOPE:?} to service.needs")))
+    })
 }

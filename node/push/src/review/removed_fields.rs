@@ -55,7 +55,8 @@ fn removed(old: &Table, new: &Table) -> Vec<String> {
     let is_declared =
         |name: &str| kept.contains(&name) || new.fields.contains_key(name) || new.references.contains_key(name);
     let is_removed = |name: &&str| {
-        *name != "id" && !is_declared(new.current(name)) && !old.is_dropped(name) && !new.is_dropped(name)
+        let is_vector = new.vector_field() == Some(new.current(name));
+        *name != "id" && !is_vector && !is_declared(new.current(name)) && !old.is_dropped(name) && !new.is_dropped(name)
     };
     properties(&before).filter(is_removed).filter(|_| !kept.is_empty()).map(String::from).collect()
 }

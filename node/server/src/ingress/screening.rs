@@ -126,7 +126,7 @@ impl Ingress for Screening<'_> {
     }
 
     fn may_call(&self, endpoint: &Endpoint) -> Result<(), Error> {
-        self.route.allow(&self.scopes, endpoint)
+        self.route.allow_indirect(&self.scopes, endpoint)
     }
 }
 

@@ -153,6 +153,17 @@ impl Route {
         self.allow_alone(scopes, endpoint)
     }
 
+    /// Fails unless the caller may make a service call this endpoint later. In an installation, an endpoint that only
+    /// the host has needs the installation's grant, whoever the caller is.
+    pub(crate) fn allow_indirect(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+        match self.target() {
+            Some(installed) if !IN_PACKAGES.contains(&endpoint.service) => {
+                allow_granted(installed, scopes, endpoint.service, endpoint.public_name(), endpoint.reads)
+            }
+            _ => self.allow(scopes, endpoint),
+        }
+    }
+
     fn allow_alone(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         let (service, name) = (endpoint.service, endpoint.public_name());
         check_only_reads(scopes, service, name, endpoint.reads)?;
