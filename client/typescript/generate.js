@@ -17,6 +17,8 @@ const GENERIC = "<T extends object = { [key: string]: unknown }>";
 /** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
 const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
 for (const name of ["get", "read", "update", "delete", "count", "batch", "aggregate", "watch", "watchPage", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
+/** The endpoints of `db` whose `fields` may name a table's vector. */
+const RETURN_VECTORS = ["get", "read", "search"];
 
 /** The services that are also functions. */
 const FACTORIES = { actor: " & ActorFactory<Actors, ForCall>", workflow: " & WorkflowFactory<Workflows, WorkflowStatusResponse, ForCall>" };
@@ -90,7 +92,8 @@ function typedSignature(endpoint, schemas) {
   if (!narrowing) return lines;
   const selects = schemas[basename(endpoint.requestBody.content["application/json"].schema.$ref)].properties.fields;
   const [name, whole] = narrowing === "ForDatabase" ? ["DatabaseName", "object"] : ["TableName", "Row<Name>"];
-  const [chosen, fields, row] = selects ? [", Chosen extends Path<Name> = never", " & { fields?: Chosen[] }", "Selected<Name, Chosen>"] : ["", "", whole];
+  const choice = RETURN_VECTORS.includes(endpoint.name) ? "Path<Name> | VectorField<Name>" : "Path<Name>";
+  const [chosen, fields, row] = selects ? [`, Chosen extends ${choice} = never`, " & { fields?: Chosen[] }", "Selected<Name, Chosen>"] : ["", "", whole];
   const call = (_, request) => `<Name extends ${name}${chosen}>(request: ${narrowing}<${request.replace("<Declared<T>>", "")}, Name>${fields}, options`;
   return lines.map((line) => line.replaceAll(GENERIC, "").replace(/\(request\??: (.+?), options/g, call).replace(/<T(?=[>,])/g, `<${row}`));
 }
@@ -119,7 +122,7 @@ function declarations(document) {
   return [
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
-    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, NoTotal, Path, Row, Selected, TableName, TypedTransaction } from "./tables.js";',
+    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, NoTotal, Path, Row, Selected, TableName, TypedTransaction, VectorField } from "./tables.js";',
     'export type { Row, Selected, TableName, TypedTransaction } from "./tables.js";',
     'export type { ServerClient, ServerError } from "./server.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',

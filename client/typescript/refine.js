@@ -44,6 +44,8 @@ export function refine([document, ...more]) {
   Object.assign(schemas["function.CallResponse"]?.properties ?? {}, { status: { type: "integer", format: "int32" } });
   // Likewise, a count has this field only if there are warnings.
   Object.assign(schemas["db.CountV3Response"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
+  // The description has free-form JSON here.
+  Object.assign(schemas["db.SearchV2Request"]?.properties?.near ?? {}, { typescript: "string | number[]" });
   // These totals can be null only under edition 2027, and earlier programs use them as numbers.
   for (const name of ["db.AggregateV4Response", "db.GroupV2"]) {
     for (const total of ["avg", "min", "max"]) Object.assign(schemas[name]?.properties?.[total] ?? {}, { typescript: "number | NoTotal" });

@@ -19,7 +19,10 @@ type Part<Name, Key extends string> = Name extends TableName
 /** A record of a table, as it is read. */
 export type Row<Name> = Part<Name, "record">;
 type NewRow<Name> = Part<Name, "create">;
-type Patch<Name> = Partial<Omit<Row<Name>, "_expand">>;
+/** The field that holds a table's own vectors. A read returns it only if `fields` names it. */
+export type VectorField<Name> = Name extends TableName ? (Tables[Name] extends { vector: infer Key extends string } ? Key : never) : never;
+type WithVector<Fields, Name, Value> = [VectorField<Name>] extends [never] ? Fields : Fields & { [_ in VectorField<Name>]?: Value };
+type Patch<Name> = WithVector<Partial<Omit<Row<Name>, "_expand">>, Name, number[] | null>;
 type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
 export type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
 /** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
@@ -37,10 +40,10 @@ type Picked<Value, Chosen> = Value extends readonly (infer Item)[] ? (Head<Chose
   : Value;
 
 /** A record as it is read with these `fields`. Without any, it is whole. */
-export type Selected<Name, Chosen> = [Chosen] extends [never] ? Row<Name> : string extends Chosen ? Row<Name> : Picked<Row<Name>, Chosen | "id" | "_expand">;
+export type Selected<Name, Chosen> = [Chosen] extends [never] ? Row<Name> : string extends Chosen ? Row<Name> : Picked<WithVector<Row<Name>, Name, number[]>, Chosen | "id" | "_expand">;
 
 interface TypedChanges<Name> {
-  unset?: Field<Name>[];
+  unset?: (Field<Name> | VectorField<Name>)[];
   increment?: { [_ in Path<Name>]?: number };
   add?: { [_ in Path<Name>]?: unknown[] };
   remove?: { [_ in Path<Name>]?: unknown[] };
@@ -49,7 +52,7 @@ interface TypedChanges<Name> {
 /** The types of the fields of requests that name or hold the fields of records. */
 interface Narrowed<Name> extends Required<TypedChanges<Name>> {
   record: Patch<Name>;
-  fields: Path<Name>[];
+  fields: (Path<Name> | VectorField<Name>)[];
   orderBy: Order<Name>;
   expand: Expansion<Name>[];
 }
@@ -86,7 +89,7 @@ type Filter = { query?: string; params?: { [key: string]: unknown } };
 /** A `Transaction` of a database whose tables are declared. */
 export interface TypedTransaction<Database extends string> {
   get<Table extends TableOf<Database>>(table: Table, id: string): Promise<Row<`${Database}/${Table}`> | null>;
-  read<Table extends TableOf<Database>, Chosen extends Path<`${Database}/${Table}`> = never>(
+  read<Table extends TableOf<Database>, Chosen extends Path<`${Database}/${Table}`> | VectorField<`${Database}/${Table}`> = never>(
     table: Table,
     page?: Filter & { fields?: Chosen[] } & Narrow<{ orderBy?: 0; order?: string; limit?: number; offset?: number; cursor?: string }, `${Database}/${Declared<Table>}`>,
   ): Promise<{ records: Selected<`${Database}/${Table}`, Chosen>[]; versions: string[]; cursor: string }>;

@@ -369,6 +369,15 @@ mod tests {
     }
 
     #[test]
+    fn near_takes_a_text_or_a_vector() {
+        let schema = (Endpoint::of::<services::db::SearchV2Request>().request)();
+        for (value, expected) in [("some text", json!("some text")), ("[1,2]", json!([1, 2]))] {
+            let got = parse(&schema, Author::BuiltIn, &["--near".into(), value.into()], || Ok(String::new())).unwrap();
+            assert_eq!(got.request["near"], expected);
+        }
+    }
+
+    #[test]
     fn cli_options_may_be_mixed_with_field_flags() {
         let got = given(&["--amount", "1", "--request-id", "k", "--node=here:1"]).unwrap();
         assert_eq!(got.options, [("request-id".into(), "k".into()), ("node".into(), "here:1".into())]);

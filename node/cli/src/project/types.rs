@@ -62,6 +62,8 @@ struct Table {
     is_open: bool,
     /// Each field that holds an id, with the name of the table that it refers to.
     references: Vec<(String, String)>,
+    /// The field that holds the application's own vector. A read returns it only if `fields` names it.
+    vector: Option<String>,
 }
 
 pub struct Project {
@@ -178,6 +180,10 @@ impl Project {
             );
             integer_ids.push(name.into());
         }
+        let vector = definition.vector_field().map(String::from);
+        if let Some(field) = &vector {
+            properties.insert(field.clone(), json!({ "type": ["array", "null"], "items": { "type": "number" } }));
+        }
         given.retain(|field| !filled.contains(field));
         for field in &given {
             properties.entry(field).or_insert(json!({}));
@@ -185,7 +191,8 @@ impl Project {
         schema.retain(|key, _| !key.starts_with('$'));
         let own = json!({ "title": type_name, "type": "object", "properties": properties, "required": ([filled, given.clone()].concat()) });
         schema.extend(own.as_object().cloned().unwrap_or_default());
-        self.tables.push(Table { name, type_name, schema: schema.into(), given, integer_ids, is_open, references });
+        let schema = schema.into();
+        self.tables.push(Table { name, type_name, schema, given, integer_ids, is_open, references, vector });
     }
 
     pub fn json_schema(&self) -> Value {
@@ -208,7 +215,13 @@ impl Project {
         for table in &self.tables {
             let Table { name, type_name, schema, given, is_open, .. } = table;
             let open = is_open.then(|| OPEN.to_string());
-            let read = object(schema, open.clone().into_iter().chain(self.expansions(table)).collect(), true);
+            let mut read = schema.clone();
+            let mut vector = String::new();
+            if let (Some(field), Some(properties)) = (&table.vector, read["properties"].as_object_mut()) {
+                properties.shift_remove(field);
+                vector = format!("; vector: {}", json!(field));
+            }
+            let read = object(&read, open.clone().into_iter().chain(self.expansions(table)).collect(), true);
             let mut new = schema.clone();
             new["required"] = given.clone().into();
             for field in &table.integer_ids {
@@ -219,7 +232,8 @@ impl Project {
             let new = object(&new, open.into_iter().collect(), true);
             out += &format!("\n/** A record of `{name}`. */\nexport type {type_name} = {read};\n");
             out += &format!("\n/** What a new record of `{name}` is given. */\nexport type New{type_name} = {new};\n");
-            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name}{edition} }};\n", json!(name));
+            tables +=
+                &format!("    {}: {{ record: {type_name}; create: New{type_name}{edition}{vector} }};\n", json!(name));
         }
         out += &format!("\ndeclare module \"commons-client\" {{\n  interface Tables {{\n{tables}  }}\n");
         out += &exports("Actors", "", &self.actors);
