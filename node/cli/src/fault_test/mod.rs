@@ -10,7 +10,7 @@
 //! | [`session`] | the test as a guest, and the requests of `harness.js` |
 //! | [`client`], [`gateway`] | the calls of users, with their retries; the calls of guests |
 //! | [`world`], [`router`], [`shards`], [`installations`] | the simulated cluster |
-//! | [`guests`], [`outside`] | scripts under the virtual clock; outbound requests |
+//! | [`guests`], [`outside`], [`model`] | scripts under the virtual clock; outbound requests; the stand-in for `ai` |
 //! | [`findings`], [`redeploy`] | failed runs, dead letters and changed values; deploys during a test |
 //! | [`executor`], [`chance`], [`timeline`] | tasks and the clock; what a seed decides; what happened |
 
@@ -21,6 +21,7 @@ mod findings;
 mod gateway;
 mod guests;
 mod installations;
+mod model;
 mod outside;
 mod redeploy;
 mod retain;

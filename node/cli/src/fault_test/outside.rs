@@ -51,6 +51,12 @@ fn check_grant(world: &World, url: &Url, options: &FetchOptions) -> Result<()> {
 }
 
 async fn exchange(world: &World, fetch: &Fetch, options: &FetchOptions) -> Result<Fetched> {
+    if options.policy != Policy::Script
+        && let Some(fetched) = super::model::answer(fetch)
+    {
+        world.hop().await;
+        return Ok(fetched);
+    }
     let Some(outside) = world.outside.get() else { return while_loading(fetch) };
     let method = options.method_name(fetch).to_string();
     let what = format!("{method} {}", quote(&fetch.url));

@@ -117,7 +117,7 @@ impl World {
             executor: Executor::new(now),
             shards: Mutex::new(Shards::new(stored)),
             timeline: Mutex::default(),
-            resources: Mutex::default(),
+            resources: Mutex::new(super::model::resources()),
             stamps: Stamps::default(),
             code: Mutex::new(code),
             guests: AtomicUsize::new(0),
