@@ -47,6 +47,8 @@ mod transactions;
 mod trips;
 #[cfg(test)]
 mod user_tables;
+#[cfg(test)]
+mod vectors;
 mod workflows;
 
 use crate::cluster::{Plan, Services};

@@ -110,6 +110,18 @@ fn a_deleted_user_loses_all_records_and_the_next_user_of_the_id_none() {
     run_with_low_limits(|| crate::workload::Workload::new("user_tables", super::user_tables::run));
 }
 
+#[test]
+fn every_record_gets_the_vector_of_its_latest_text() {
+    let services: crate::cluster::Services = std::sync::Arc::new(super::vectors::services);
+    // A lease may have to expire, and the job waits after each failure of the model.
+    let workloads = [crate::workload::Workload::new("vectors", super::vectors::run).within_ms(300_000)];
+    for seed in 0..if cfg!(feature = "long-tests") { 30 } else { 3 } {
+        if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
+            panic!("seed {seed}: {why}");
+        }
+    }
+}
+
 /// Runs a workload that lowers the limits of `db` for its thread, which no other test may share.
 fn run_with_low_limits(workload: fn() -> crate::workload::Workload) {
     let seeds = std::thread::spawn(move || {
