@@ -16,6 +16,7 @@ mod safety;
 mod sign_in;
 mod trigger_loops;
 mod triggers;
+mod vectors;
 mod workflows;
 
 use anyhow::{Context, Result, ensure};
