@@ -2,9 +2,9 @@
 
 import json
 import lzma
-import shutil
 
-from harness import ROOT, PeerTest, cached, conda, fetch, free_port, inputs, pip, validate
+from harness import ROOT, PeerTest, inputs, validate
+from llama_server import CHAT_MODEL, EMBEDDING_MODEL, start_server
 
 FRANCE = "What is the capital of France?"
 CITY = {
@@ -31,22 +31,6 @@ WITH_TOOLS = {
 PATIENT = {"Commons-Timeout-Ms": "60000"}
 
 
-def model(repository):
-    """Downloads a model and returns the path of its GGUF file."""
-    pip("models", "gguf==0.17.1", "huggingface_hub==0.36.0")
-
-    def install(folder):
-        from gguf_model import convert
-        from huggingface_hub import hf_hub_download
-
-        for file in "config.json", "tokenizer.json", "tokenizer_config.json", "model.safetensors":
-            hf_hub_download(repository, file, local_dir=folder / "source")
-        convert(folder / "source", folder / "model.gguf")
-        shutil.rmtree(folder / "source")
-
-    return cached(repository.split("/")[1], [repository], install) / "model.gguf"
-
-
 def events(body):
     """Returns the items of a stream."""
     return [json.loads(line) for line in body.splitlines() if line.strip()]
@@ -54,19 +38,11 @@ def events(body):
 
 class LlamaCpp(PeerTest):
     @classmethod
-    def start_server(cls, repository, *flags):
-        program, port = conda("llama.cpp", "llama.cpp=9222=cpu*") / "llama-server", free_port()
-        command = [program, "--offline", "--no-webui", "--host", "127.0.0.1", "--port", port, "--threads", 1]
-        process = cls.start([*command, "--ctx-size", 512, "--parallel", 1, "--model", model(repository), *flags])
-        process.wait_for(lambda: fetch(f"http://127.0.0.1:{port}/health")[0] == 200, "the model")
-        return f"http://127.0.0.1:{port}/v1"
-
-    @classmethod
     def setUpClass(cls):
         cls.settings = {
-            "ai.api": cls.start_server("HuggingFaceTB/SmolLM2-135M-Instruct", "--api-key", "the-right-key"),
+            "ai.api": start_server(cls, CHAT_MODEL, "--api-key", "the-right-key"),
             "ai.api_key": "the-right-key",
-            "ai.embedding_api": cls.start_server("sentence-transformers/all-MiniLM-L6-v2", "--embeddings"),
+            "ai.embedding_api": start_server(cls, EMBEDDING_MODEL, "--embeddings"),
             "ai.max_tokens": 10,
             "ai.tokens_per_day": None,
         }
@@ -102,7 +78,7 @@ class LlamaCpp(PeerTest):
 
     def test_a_tool_call_arrives_whole_and_streamed_and_can_be_answered(self):
         template = ["--chat-template-file", ROOT / "tests/peers/tools.jinja"]
-        server = self.start_server("HuggingFaceTB/SmolLM2-135M-Instruct", *template)
+        server = start_server(self, CHAT_MODEL, *template)
         self.node.configure({"ai.api": server, "ai.max_tokens": 40})
         for endpoint in "ai/Chat", "ai/Stream":
             reply = self.ask(endpoint, temperature=0, **WITH_TOOLS)[-1]

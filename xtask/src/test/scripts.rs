@@ -9,7 +9,7 @@ use std::process::Command;
 
 const EXEMPT: &str = include_str!("../../lint/exempt.txt");
 /// The TypeScript in these folders needs the output of `commons types`, so the black-box test `packages::shipped` type-checks it.
-const PROJECTS: [&str; 2] = ["packages/", "examples/sauna/"];
+const PROJECTS: [&str; 3] = ["packages/", "examples/helpdesk/", "examples/sauna/"];
 
 pub fn check() -> Result<()> {
     let files = output(in_root("git").args(["ls-files", "--cached", "--others", "--exclude-standard"]))?;

@@ -1,4 +1,4 @@
-//! Tests and type-checks the packages in `packages`. It also type-checks the example that is built from them.
+//! Tests and type-checks the packages in `packages`. It also type-checks the examples that are written in TypeScript.
 
 use anyhow::Result;
 use std::path::Path;
@@ -24,9 +24,9 @@ fn bookings_and_notifications_each_pass_one_test() -> Result<()> {
 #[test]
 fn the_packages_and_their_example_fit_their_generated_types() -> Result<()> {
     let mut copies = vec![sauna()?];
-    for package in projects_in("packages")? {
+    for project in projects_in("packages")?.into_iter().chain([path("examples/helpdesk")]) {
         let copy = TempDir::new()?;
-        place::copy(&package, copy.path())?;
+        place::copy(&project, copy.path())?;
         copies.push(copy);
     }
     let mut args = vec![binary::commons()?.display().to_string()];
