@@ -94,6 +94,18 @@ def code() -> list[str]:
     ]
 
 
+def vectors() -> list[str]:
+    """Texts wait for their vectors through operations, the model changes, or a leader dies while the model works."""
+    return [
+        "model:down rename drop move model:up",
+        f"{WITH_EDITION} model:down rename:first-push backup model:up drop restore-database",
+        "model:down rename:first-push rollback:required backup model:up restore-account",
+        "order:0s backup model:new restore-account model:new move",
+        "lost-embedding",
+        f"{THREE_NODES} lost-embedding rename lost-embedding",
+    ]
+
+
 def year() -> list[str]:
     """Releases are killed again and again under steady writes to a large table, and then arrive all in one push."""
     kills = "@2,6,12,20,30,42"
@@ -150,6 +162,7 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "code": lambda _: code(),
     "edition": lambda _: code() + with_edition(pairs() + stops() + undoing()),
     "waits": lambda _: waits(),
+    "vectors": lambda _: vectors(),
     "year": lambda _: year(),
     "exceptions": lambda _: sorted({row.life for row in exceptions.ROWS}),
     "random": lambda seed: [random_life(seed + number) for number in range(16)],

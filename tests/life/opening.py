@@ -7,6 +7,7 @@ import carriers
 import invariants
 import pushes
 import served
+import vectors
 from release import RANK_MAX, Release, toml
 from shop import USER, Account, Shop
 
@@ -51,7 +52,7 @@ def install(shop: Shop, first: Release) -> None:
     shop.run("push", pushes.folder(shop), token=account.token)
 
     summary = {"id": "summary", "is_sale": True, "title0": "Summary", "note0": "None", "weight0": 0, "count": 0}
-    records = [("orders", summary)]
+    records = [("orders", summary), *vectors.first_records()]
     for rank in range(RANK_MAX + 1):
         secret = {f"secret{rank}": invariants.MARKED} if rank else {}
         records.append(("posts", {"id": str(rank), "rank": rank, "code": "same"}))

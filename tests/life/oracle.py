@@ -50,6 +50,10 @@ class Order:
         """Returns what each of its lines must say."""
         return {"title": f"Order {self.n}", "weight": self.n, "price": self.n}
 
+    def shape(self) -> list[float]:
+        """Returns the vector of its picture."""
+        return [self.n, 1, -2]
+
     def record(self, release: Release) -> dict[str, Any]:
         """Returns the record that it must have under a release."""
         n, form = self.n, release.form

@@ -1,16 +1,24 @@
-"""The world outside the cluster: a server that approves orders, ships them, takes mail and receives a webhook.
+"""The world outside the cluster: a server that approves orders, ships them, takes mail, receives a webhook
+and embeds texts.
 
 No restore rewinds it, so it keeps its own ledger of what has reached it.
 """
 
+import hashlib
 import json
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any
 
 Line = dict[str, Any]
+
+
+def embedding(model: str, text: str) -> list[float]:
+    """Returns a vector that no other text or model has. Its dimensions depend on the model too."""
+    return [byte - 127.5 for byte in hashlib.shake_128(f"{model}/{text}".encode()).digest(len(model))]
 
 
 class Partner(ThreadingTCPServer):
@@ -25,6 +33,9 @@ class Partner(ThreadingTCPServer):
         self.refuses = refuses
         self.lines: list[Line] = []
         self.webhooks: dict[str, Line] = {}
+        self.is_model_down = False
+        # Requests for embeddings wait while this lock is held.
+        self.model_lock = threading.Lock()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def ledger(self) -> list[Line]:
@@ -50,6 +61,13 @@ class Partner(ThreadingTCPServer):
                 return self.take_change(body["data"], webhook_id)
         return 404
 
+    def embed(self, request: Any) -> tuple[int, Any]:
+        with self.model_lock:
+            if self.is_model_down:
+                return 503, {"error": {"message": "The model is down."}}
+        vectors = [embedding(request["model"], text) for text in request["input"]]
+        return 200, {"data": [{"index": at, "embedding": vector} for at, vector in enumerate(vectors)]}
+
     def take_mail(self, line: Line) -> int:
         if self.refuses(line):
             return 400
@@ -74,9 +92,17 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        self.send_response(self.server.answer(self.path, body, self.headers.get("webhook-id", "")))
-        self.send_header("Content-Length", "0")
-        self.end_headers()
+        if self.path == "/embeddings":
+            status, reply = self.server.embed(body)
+            content = json.dumps(reply).encode()
+        else:
+            status, content = self.server.answer(self.path, body, self.headers.get("webhook-id", "")), b""
+        # The node that has asked may have been killed.
+        with suppress(ConnectionError):
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(content)))
+            self.end_headers()
+            self.wfile.write(content)
 
     def log_message(self, *_: Any) -> None:
         """Keeps the requests out of the test's output."""

@@ -102,6 +102,7 @@ def files(release: Release, partner: str) -> dict[str, str]:
         "place.js": code(
             "place",
             note=f"note{release.drops}",
+            shape=f"shape{release.form.title}",
             is_split=release.form.price > 0,
             weight_units=release.weight_units(),
             constant_fields=release.constant_fields(),
@@ -177,6 +178,7 @@ def tables(release: Release) -> dict[str, Any]:
         "renamed": renames("title"),
         "backfill": release.constant_fields(),
         "dropped": numbered("note", release.drops - 1),
+        "vector": {"from": f"title{form.title}"},
     }
     # Each new rule hides one more post, and guards a field that the schema has refused until then.
     posts = {
@@ -197,7 +199,13 @@ def tables(release: Release) -> dict[str, Any]:
         "dropped": numbered("secret", release.drops)[1:],
     }
     places = {"places": {"schema": {"required": ["city"]}}} if form.price else {}
-    return {"orders": orders, "posts": posts, "profiles": profiles, **places}
+    # Each order has a picture, whose vector is renamed with the title.
+    pictures = {"vector": {"field": f"shape{form.title}", "dimensions": 3}, "renamed": renames("shape")}
+    # The first drop takes away the vectors of the sketches, and the text from which those of the captions are made.
+    sketches = {"dropped": ["outline"]} if release.drops else {"vector": {"field": "outline", "dimensions": 3}}
+    captions = {"vector": {"from": "long"}, "dropped": ["short"]} if release.drops else {"vector": {"from": "short"}}
+    with_vectors = {"pictures": pictures, "sketches": sketches, "captions": captions}
+    return {"orders": orders, "posts": posts, "profiles": profiles, **with_vectors, **places}
 
 
 def grants(partner: str) -> list[str]:

@@ -77,6 +77,8 @@ class Shop:
         self.commits: list[tuple[Release, str]] = []
         self.access_token = ""
         self.has_traffic = False
+        # The name of the operator's model for embeddings. A restore does not change it.
+        self.model = "model"
         self.reproduced: set[exceptions.Row] = set()
 
         # These describe the step in progress.
@@ -104,6 +106,8 @@ class Shop:
         mail = {"api": self.partner.url, "key": "test", "email_from": "shop@example.com", "per_hour": "10000"}
         for key, value in mail.items():
             cluster.call("_.SetSetting", key=f"email.{key}", value=value)
+        cluster.call("_.SetSetting", key="ai.embedding_api", value=self.partner.url)
+        cluster.call("_.SetSetting", key="ai.embedding_model", value=self.model)
         cluster.call("account.Create", account=ACCOUNT)
         token = cluster.call("account.CreateToken", account=ACCOUNT, scopes=["*", "account", "package"])
         return Account(cluster, token["secret"])

@@ -14,6 +14,7 @@ import invariants
 import obstacles
 import pushes
 import subscriptions
+import vectors
 from clock import DAY, seconds
 from command import Interference
 from oracle import Order, require
@@ -54,6 +55,8 @@ def add_records(shop: Shop, count: str) -> None:
         writes = [{"op": "create", "table": "orders", "record": sale.record(shop.oracle.live)} for sale in sales]
         writes.append({"op": "update", "table": "orders", "id": "summary", "increment": {"count": len(sales)}})
         shop.account.call("db.Transact", database="shop", writes=writes)
+        pictures = [{"id": str(sale.n), f"shape{shop.oracle.live.form.title}": sale.shape()} for sale in sales]
+        shop.account.call("db.Batch", table="shop/pictures", writes=[{"op": "create", "record": it} for it in pictures])
         shop.oracle.orders |= {sale.n: sale for sale in sales}
     shop.account.call("db.SetSchema", database="shop", tables=schema)
 
@@ -95,6 +98,8 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "closed-table": obstacles.close_other_table,
     "new-users": arrivals.announce_users,
     "deleted-users": departures.delete_users,
+    "model": vectors.change_model,
+    "lost-embedding": vectors.lose_leader,
     "backfill": pushes.backfill,
     "old-checkout": pushes.push_old_checkout,
     "push-newest": pushes.push_newest,
@@ -141,6 +146,7 @@ def take(shop: Shop, step: Step) -> int:
         days.place(shop, is_sale=True)
     shop.cluster.settle()
     invariants.check_all(shop)
+    vectors.check(shop)
     return interference.writes
 
 
@@ -161,5 +167,6 @@ def close_shop(shop: Shop) -> None:
         shop.report(lacking, carrier, "lost", "its line is missing, and no failed work is listed")
     subscriptions.finish(shop)
     invariants.check_all(shop)
+    vectors.finish(shop)
     for cluster in shop.clusters:
         require(not cluster.panics(), "a node panicked", cluster.panics())

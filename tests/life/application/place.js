@@ -9,6 +9,7 @@ export default async ({ body: { n, is_sale } }) => {
   const writes = [
     { op: "create", table: "orders", record },
     { op: "update", table: "orders", id: "summary", record: { last: n, ...weights }, increment: { count: 1 } },
+    { op: "create", table: "pictures", record: { id, __SHAPE__: [n, 1, -2] } },
   ];
   if (__IS_SPLIT__) writes.push({ op: "create", table: "places", record: { id, city } });
   await commons.db.transact({ database: "shop", writes });

@@ -88,7 +88,9 @@ const STEPS: &[Step] = &[
     ("life-pairs", Tier::Full, &[apt::CC], || steps::life(90, &["pairs"])),
     ("life-edition", Tier::Full, &[apt::CC], || steps::life(90, &["edition"])),
     ("life-stops", Tier::Full, &[apt::CC], || steps::life(135, &["stops", "kills"])),
-    ("life-others", Tier::Full, &[apt::CC], || steps::life(90, &["year", "random", "undoing", "waits", "exceptions"])),
+    ("life-others", Tier::Full, &[apt::CC], || {
+        steps::life(90, &["year", "random", "undoing", "waits", "vectors", "exceptions"])
+    }),
     ("release-build", Tier::Full, &[], long::release_build),
     ("release-tests", Tier::Full, BLACK_BOX, long::release_tests),
     ("large-database", Tier::Full, &[], long::large_database),
