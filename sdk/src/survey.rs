@@ -32,6 +32,8 @@ pub enum Measure {
     UsedAllowances,
     /// The installations with an endpoint for which no worker is connected. It exists since format 7.
     MissingWorkers,
+    /// The records that lack a vector because the model has failed or has refused their text. It exists since format 7.
+    MissingVectors,
 }
 
 /// A number of items.

@@ -291,6 +291,8 @@ api_types! {
         pub source: String,
         /// When the provider answered.
         pub updated: Rfc3339,
+        /// The model that was asked. The vectors of different models cannot be compared. It needs format 7.
+        pub model: String,
     }
 
     /// Check a text for harmful content. The result is cached for 10 minutes.

@@ -23,6 +23,7 @@
 //! | `record` | The stored form, document, fields and words of one record. |
 //! | `unparsed` | Requests and replies that keep their records as text. |
 //! | `index` | Secondary indexes and the search index. |
+//! | `vector` | The vectors of a database's table, and their codes. |
 //! | `table` | The two kinds of table, and the entities that store a table. |
 //! | `query` | The query language, its planner and its execution. |
 //! | `access` | The rules for end users. |

@@ -11,7 +11,7 @@ const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 const ALLOWANCES_NAMED_MAX: usize = 20;
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 8] = [
+const FAILURES: [(Measure, &str, &str); 9] = [
     (
         Measure::FailedRuns,
         "failed runs of workflows",
@@ -27,6 +27,11 @@ const FAILURES: [(Measure, &str, &str); 8] = [
         Measure::MissingWorkers,
         "endpoints for which no worker is ready",
         "start its workers; in that account, commons describe NAME shows those that are connected",
+    ),
+    (
+        Measure::MissingVectors,
+        "records that a search by meaning cannot find because they could not get a vector",
+        "in that account, commons call db DescribeDatabase shows why under `vectors`; check the model with commons config check",
     ),
     (
         Measure::ActorDeadLetters,

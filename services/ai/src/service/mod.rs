@@ -87,7 +87,11 @@ fn other_examples(service: Service) -> Service {
         .example(
             "Turn a text into a vector (only three numbers are shown)",
             EmbedRequest::default().texts(vec!["The weather is lovely today.".into()]),
-            EmbedResponse::default().vectors(vec![vec![0.0193, 0.12, 0.1596]]).usage(usage(8, 0)).source(source()),
+            EmbedResponse::default()
+                .vectors(vec![vec![0.0193, 0.12, 0.1596]])
+                .usage(usage(8, 0))
+                .source(source())
+                .model("text-embedding-3-small".into()),
         )
         .example(
             "Check a comment",

@@ -43,7 +43,9 @@ pub async fn embed(cx: Cx, req: EmbedRequest) -> Result<EmbedResponse> {
     let reply = provider::call(&cx, request, in_order).await?;
     let (vectors, usage) = reply.value;
     provider::settle(&cx, estimated, usage.as_ref(), 0).await;
-    Ok(EmbedResponse { vectors, usage, source: reply.source.into(), updated: reply.updated })
+    // Gate: the model of an embedding.
+    let model = if cx.is_active(sdk::Format::V7) { model } else { String::new() };
+    Ok(EmbedResponse { vectors, usage, source: reply.source.into(), updated: reply.updated, model })
 }
 
 pub fn embedding_request(cx: &Cx, model: &str, texts: &[String], tokens: u64) -> Result<ProviderRequest> {

@@ -43,7 +43,9 @@ api_types! {
         /// `{"old": "new"}`), `backfill` (values for the records that lack them) and `dropped` (a list of fields)
         /// change all its records at once. With `"ids": "users"`, a record is deleted with the user who has its id.
         /// `commons push` adds `triggers`, which must stay for a project's declared triggers to run.
-        /// `limits` (such as `{"create": "30/h per user"}`) says how many records end users may create.
+        /// `vector` (`{"from": "text"}`, or `{"field": "embedding", "dimensions": 384}`) lets `Search` take `near`.
+        /// `limits` (such as `{"create": "30/h per user"}`) says how many records end users may create, and with
+        /// `search`, how often they may search near a text.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
         /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise
@@ -146,6 +148,8 @@ api_types! {
         pub closed: String,
         /// The time of the earliest restore since which only conversions have written to the table, if there is one.
         pub unwritten_since: Option<wire::Rfc3339>,
+        /// The state of the table's vectors, if it has any.
+        pub vectors: Option<VectorStatus>,
     }
 
     /// A stored record that does not fit its table's schema or references.

@@ -71,7 +71,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         [Grantable] reads Handler ReadRules(ReadRulesRequest) -> Rules;
         [Grantable, ChangesDefinitions, Overwrites]
         Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
-        [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
+        [Grantable, SpendsMoneyWith("near")] reads Handler Search(SearchRequest) -> SearchResponse;
     }
 
     extends(ReadRequest) reads Handler ReadV2(ReadV2Request) -> ReadResponse;
@@ -90,6 +90,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     }
 
     extends(AggregateRequest) since(Format::V7) reads Handler AggregateV4(AggregateV4Request) -> AggregateV4Response;
+    extends(SearchRequest) since(Format::V7) reads Handler SearchV2(SearchV2Request) -> SearchV2Response;
 
     since(Format::V7) {
         [Grantable, AlsoAllowedBy("Read"), NeverEmpty("query")] reads Handler Get(GetRequest) -> GetResponse;
@@ -224,6 +225,14 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         extends(TransactRequest)
         Command TransactV2(TransactV2Request) -> TransactV2Response, key(of_database, "database");
     }
+
+    since(Format::V7) {
+        internal Query FindNearest(FindNearestRequest) -> Nearest, key(of_table, "the step's table");
+        internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
+        internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
+        internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
+        internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
+    }
 }
 
 fn table_of_erase(request: &UserEraseRequest) -> String {
@@ -260,7 +269,7 @@ pub const BAD_ID: Reason = Reason::bad_request("bad_id");
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
 /// A rule is not a valid query, or has a parameter other than `$user`.
 pub const BAD_RULE: Reason = Reason::bad_request("bad_rule");
-/// The table has no search index.
+/// The table has no search index or, for a search with `near`, no vectors.
 pub const NO_SEARCH: Reason = Reason::bad_request("no_search");
 /// `limit` is over 1,000, or `offset` and `limit` together are over 100,000.
 pub const BAD_PAGE: Reason = Reason::bad_request("bad_page");

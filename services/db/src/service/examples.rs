@@ -191,8 +191,8 @@ pub fn of_tables(service: Service) -> Service {
         )
         .example(
             "Find records by the start of a word",
-            SearchRequest::default().table(table()).text("jan*".into()),
-            SearchResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
+            SearchV2Request::default().table(table()).text("jan*".into()),
+            SearchV2Response::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
         )
         .example(
             "Let users read every record, and change the one that has their id",

@@ -11,15 +11,19 @@ pub mod record;
 pub mod sql;
 pub mod table;
 pub mod unparsed;
+pub mod vector;
 pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
-use handlers::{earlier, extended_writes, get, groups, indexes, live_page, reads, rules, search, user_writes, writes};
+use handlers::{
+    earlier, extended_writes, get, groups, indexes, live_page, near, reads, rules, search, user_writes, writes,
+};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
+use service_support_guest::rates;
 use table::{directory, head, history, jump, part};
 use write::{checked, commit};
 
@@ -114,6 +118,7 @@ const SEARCH_ERRORS: &[Reason] = &[
     RESTORING,
     LOOKUP_TOO_LARGE,
 ];
+const NEAR_ERRORS: &[Reason] = &[BAD_VECTOR, TOO_MANY_VECTORS, rates::LIMIT_REACHED];
 const EXPLAIN_ERRORS: &[Reason] =
     &[BAD_PAGE, BAD_QUERY, BAD_ORDER, BAD_TABLE, NO_TABLE, NEEDS_INDEX, INDEX_DROPPED, NO_DATABASE, RESTORING];
 
@@ -176,6 +181,7 @@ pub fn service() -> Service {
         .stream(live_page::watch)
         .query(database::expanded::expanded)
         .handler(groups::aggregate_v4)
+        .handler(search::search_v2)
         .handler(get::get)
         .command(directory::open)
         .command(directory::pin)
@@ -213,6 +219,7 @@ pub fn service() -> Service {
         .command(checked::user_erase)
         .refuses::<CreateRequest>(&[
             BAD_RECORD,
+            BAD_VECTOR,
             BAD_ID,
             BAD_TABLE,
             ALREADY_EXISTS,
@@ -235,6 +242,7 @@ pub fn service() -> Service {
         .refuses::<WatchPageRequest>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[
             BAD_RECORD,
+            BAD_VECTOR,
             BAD_ID,
             BAD_TABLE,
             NOT_FOUND,
@@ -276,6 +284,7 @@ pub fn service() -> Service {
         .refuses::<DropTableRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])
         .refuses::<BatchRequest>(&[
             BAD_RECORD,
+            BAD_VECTOR,
             BAD_ID,
             BAD_TABLE,
             ALREADY_EXISTS,
@@ -330,8 +339,9 @@ pub fn service() -> Service {
         .refuses::<SetRulesRequest>(&[BAD_RULE, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING])
         .refuses::<ReadRulesRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
-        .refuses::<SearchRequest>(SEARCH_ERRORS);
-    let service = open_to_end_users(audited(table::losses::reconcile(service)));
+        .refuses::<SearchRequest>(SEARCH_ERRORS)
+        .refuses::<SearchV2Request>([SEARCH_ERRORS, NEAR_ERRORS].concat().leak());
+    let service = rates::declare::<near::Db>(open_to_end_users(audited(table::losses::reconcile(service))));
     extended_writes::register(sql::register(database::register(examples::of_tables(examples::of_records(service)))))
 }
 
@@ -364,6 +374,7 @@ fn open_to_end_users(service: Service) -> Service {
         .handler(earlier::user_read)
         .handler(earlier::user_count)
         .user_handler(Audience::Anybody, search::user_search)
+        .user_handler(Audience::Anybody, search::user_search_v2)
         .user_stream(Audience::Anybody, watch::user_watch)
         .user_stream(Audience::Anybody, live_page::user_watch)
 }

@@ -213,9 +213,10 @@ addressed! {
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest GetByIdRequest;
+    table: UpdateVectorsRequest ReadTextsRequest StoreVectorsRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
     read.table: BeginReadRequest;
-    step.part: BoundStepRequest CheckedStepRequest;
+    step.part: BoundStepRequest CheckedStepRequest FindNearestRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;

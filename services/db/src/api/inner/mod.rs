@@ -13,6 +13,7 @@ mod restore;
 mod sql;
 mod survey;
 mod terms;
+mod vectors;
 mod watchers;
 
 pub use databases::*;
@@ -23,6 +24,7 @@ pub use restore::*;
 pub use sql::*;
 pub use survey::*;
 pub use terms::*;
+pub use vectors::*;
 pub use watchers::*;
 
 use super::*;

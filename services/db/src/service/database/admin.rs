@@ -3,15 +3,21 @@
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{deletion, deletion_rows, events, migrations, misfits, schema_change, user_tables};
+use super::{
+    deletion, deletion_rows, events, migrations, misfits, schema_change, user_tables, vector_records, vector_upkeep,
+};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
 use crate::service::table::head::TableState;
 use crate::service::table::kind::is_name;
 use crate::service::table::{part, restore};
+use crate::service::vector;
 use sdk::prelude::*;
 use wire::Edition;
+
+/// The vectors on one page of an export have at most this many numbers, which take about 1 MiB.
+const EXPORTED_NUMBERS_MAX: usize = 80_000;
 
 pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatabaseResponse> {
     let schema = catalog::load(view)?;
@@ -31,6 +37,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
             misfits: progress.misfits,
             closed: Hold::of(view, name)?.map(|hold| hold.explain(view)).unwrap_or_default(),
             unwritten_since: migrations::unwritten_since(&section, &state)?,
+            vectors: vector_upkeep::status(&section)?,
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
@@ -68,11 +75,18 @@ pub fn export(view: &View, req: ExportDatabaseRequest) -> Result<ExportDatabaseR
         if !page.ids.is_empty() && part::Part::load(&section)?.count > 0 {
             return Ok(page.cursor(format!("{name}/0")));
         }
-        let records = misfits::batch(&section, if name == first { after } else { 0 })?;
+        let mut records = misfits::batch(&section, if name == first { after } else { 0 })?;
+        // Embedded vectors are left out, because they can be made again.
+        let vectors = section.get(&vector::STATE)?.filter(|state| !state.is_embedded);
+        records.truncate(vectors.as_ref().map_or(usize::MAX, |state| EXPORTED_NUMBERS_MAX / state.dimensions));
         for record in &records {
+            let mut data = stored::object(&record.json)?;
+            if let Some(vectors) = &vectors {
+                vector_records::add(&section, &vectors.field, record.created, &mut data)?;
+            }
             page.table = name.into();
             page.ids.push(record.id.clone());
-            page.records.push(JsonObject(stored::object(&record.json)?));
+            page.records.push(JsonObject(data));
         }
         if let Some(last) = misfits::continues(&section, &records)? {
             return Ok(page.cursor(format!("{name}/{last}")));
@@ -126,6 +140,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
             restore::advance(&mut section, inner::AdvanceRequest::default())?;
             let state = TableState::load(&section)?;
             migrations::set_unwritten_since(&mut section, &state, since)?;
+            vector_upkeep::resume(&mut section)?;
         }
         for table in schema.tables.values() {
             schema_change::retire_indexes(&mut tx.section(&table.name), table)?;

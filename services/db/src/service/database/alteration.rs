@@ -64,7 +64,7 @@ fn listed_names(table: &TableSchema) -> BTreeSet<String> {
 /// Returns the top-level names that a table's definition describes.
 fn defined_names(table: &TableSchema) -> BTreeSet<String> {
     let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());
-    others.cloned().chain(listed_names(table)).collect()
+    others.chain(table.vector.iter().map(|vector| &vector.field)).cloned().chain(listed_names(table)).collect()
 }
 
 /// Returns the top-level names in the name of an index.

@@ -6,6 +6,7 @@ use super::permissions::Visibility;
 use super::resolver::{Author, Findings, Followed, Resolver};
 use super::schema::{OnDelete, Reference, Schema};
 use super::shape::{ANY, NUMBER, TEXT};
+use super::vector_records;
 use crate::api::{inner::*, *};
 use crate::service::access::rules;
 use crate::service::query::budget::Budget;
@@ -22,6 +23,7 @@ use service_support_query::sort_key::Direction;
 use service_support_query::syntax::Expr;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
+use std::slice::from_ref;
 
 /// What `DeleteWhere` may read to list its records in advance.
 const LISTING: Budget = Budget { rows: 20_000, bytes: 16 << 20 };
@@ -132,7 +134,7 @@ fn resolve(
     for field in &req.fields {
         if req.want == 0 {
             add(field, resolver.at("group_by", BAD_PATH).value(table, field, ANY)?);
-        } else {
+        } else if schema.tables.get(table).and_then(|it| vector_records::asked(it, from_ref(field))).is_none() {
             resolver.at("fields", BAD_PATH).own_field(table, field, "Use expand to get it");
         }
     }

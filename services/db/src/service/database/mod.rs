@@ -23,6 +23,8 @@
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`rates`] | Limits how many records end users create in a period. |
+//! | [`vector_schema`], [`vector_records`], [`vector_upkeep`] | Declare a table's vectors, and keep them current. |
+//! | [`embedding`], [`near`] | Get vectors from the model, and search them. |
 //! | [`user_tables`], [`user_erasure`] | Guard the tables whose ids are users, and delete the records of deleted users. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`migrations`] | Records migrations, and the restore that may have undone some. |
@@ -44,6 +46,7 @@ pub mod declared;
 mod defaults;
 pub mod deletion;
 pub mod deletion_rows;
+mod embedding;
 pub mod events;
 mod examples;
 pub mod expand;
@@ -57,6 +60,7 @@ mod marks;
 mod migrations;
 pub mod misfits;
 mod names;
+mod near;
 mod old_names;
 pub mod parameters;
 mod partial_index;
@@ -89,18 +93,23 @@ mod typed_write;
 mod user_erasure;
 mod user_tables;
 pub mod validator;
+mod vector_records;
+mod vector_schema;
+mod vector_upkeep;
 pub mod watchers;
 
 pub use shape::unknown_keywords;
 
 use crate::api::*;
 use crate::service::live::interests;
+use crate::service::vector;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
 
 const MISSING: &[Reason] = &[NO_DATABASE, RESTORING];
 const TRANSACT_ERRORS: &[Reason] = &[
     BAD_RECORD,
+    BAD_VECTOR,
     BAD_ID,
     BAD_TABLE,
     BAD_QUERY,
@@ -146,7 +155,12 @@ pub fn register(service: Service) -> Service {
         .row(&tombstones::REPLACED)
         .row(&user_tables::IDS_ARE_USERS)
         .table(&imports::IMPORTED)
-        .table(&service_support_guest::rates::COUNTS)
+        .row(&vector::STATE)
+        .table(&vector::VECTORS)
+        .table(&vector::WAITING)
+        .row(&vector::CENTRE)
+        .table(&vector::CODES)
+        .table(&vector::UNPACKED)
         .row(&migrations::RECORDED)
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)
@@ -192,6 +206,12 @@ pub fn register(service: Service) -> Service {
         .command(imports::import)
         .query(screen::read_terms)
         .screened(&screen::SCREEN)
+        .query(near::find)
+        .command(|tx, req| routing::timer(tx, req, vector_upkeep::update))
+        .job(embedding::embed)
+        .query(|view, req| routing::query(view, req, embedding::read_texts))
+        .command(|tx, req| routing::command(tx, req, embedding::store_vectors))
+        .surveyed(vector::STATE.name(), vector_upkeep::missing)
         .user_handler(Audience::Anybody, submit::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, wire::edition::BAD_EDITION, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)

@@ -28,6 +28,10 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         names.push(name.into_owned());
         rest = more;
     }
+    if table.is_vector(&names[0]) {
+        let problem = format!("{} is the vector of {}, which only `near` can compare", names[0], table.name);
+        return Named { types: 0, is_declared: true, problem: Some((problem, String::new())) };
+    }
     let kind =
         table.types.get(&names[0]).filter(|_| names.len() == 1 && table.policy.typed_values).map(FieldType::kind);
     match kind {

@@ -1,4 +1,5 @@
-//! The `limits` of a table, which say how many records end users may create in a period.
+//! The `limits` of a table, which say how many records end users may create in a period, and how often they may
+//! search near a text.
 //!
 //! The transaction itself counts its records. One that fails therefore counts nothing, and neither does a retry.
 
@@ -11,9 +12,18 @@ use service_support_guest::rates::{self as limits, Client, Usage};
 use std::collections::BTreeMap;
 
 #[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields, expecting = "`limits` as an object with the key `create`")]
+#[serde(default, deny_unknown_fields, expecting = "`limits` as an object with the keys `create` and `search`")]
 pub struct WrittenLimits {
     pub create: Value,
+    pub search: Value,
+}
+
+/// Each search near a text costs the account money, so a table always has limits on them.
+const SEARCH_DEFAULT: [&str; 2] = ["20/m per user", "300/d per user"];
+
+pub fn parse_search(place: &str, written: Value) -> Result<Vec<String>> {
+    let limits = parse(place, written)?;
+    Ok(if limits.is_empty() { SEARCH_DEFAULT.map(String::from).into() } else { limits })
 }
 
 /// Reads one limit, or a list of them.

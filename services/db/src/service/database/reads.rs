@@ -9,7 +9,7 @@ use super::permissions::Visibility;
 use super::policy::Policy;
 use super::schema::Schema;
 use super::typed_query::Typed;
-use super::{alteration, expand, typed_request};
+use super::{alteration, expand, typed_request, vector_records};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::hide_table;
 use crate::service::live::feed;
@@ -186,6 +186,12 @@ pub fn checked_step(
     stepped.scan_rows = alteration::scan_rows(&schema, &table, &state);
     if req.want == 0 {
         typed_request::show_groups(Typed::of(&schema, &table), &fields, &req.total_of, &mut stepped.hits)?;
+    }
+    if req.want > 0
+        && !req.keys_only
+        && let Some(field) = schema.tables.get(&table).and_then(|table| vector_records::asked(table, &req.fields))
+    {
+        vector_records::add_to_hits(&section, field, &mut stepped.hits)?;
     }
     if req.want > 0 && !declared.renamed.is_empty() {
         declared.show_hits(&mut stepped.hits, &fields)?;

@@ -8,6 +8,7 @@ use super::permissions;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, Setter, TableSchema};
 use super::shape::{self, NUMBER, TEXT};
+use super::vector_schema;
 use crate::api::*;
 use crate::service::index::{definition, postings};
 use crate::service::query::related::Related;
@@ -47,6 +48,7 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
     let (mut problems, mut remarks) = (vec![], vec![]);
     for table in schema.tables.values() {
         check_table(schema, table, &mut problems);
+        problems.extend(vector_schema::problem(schema, table));
     }
     let hazards = hazards::of(rows, old, schema)?;
     if schema.policy.refuses_hazards {

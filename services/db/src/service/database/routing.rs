@@ -11,6 +11,7 @@ use crate::service::index::definition;
 use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
 use crate::service::table::{directory, head};
+use crate::service::vector;
 use sdk::Format;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
@@ -71,6 +72,7 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     head::clear(&mut section, req)?;
     misfits::forget(&mut section)?;
     imports::forget(&mut section)?;
+    vector::change(&mut section, |tx, state| state.clear(tx))?;
     let mut events = Events::new("");
     if let Some(table) = schema.tables.get(&name) {
         events.add(&section, table, "truncate", head::TableState::load(&section)?.head.version, None, None)?;

@@ -10,6 +10,7 @@ use crate::api::{inner::*, *};
 use crate::service::index::definition;
 use crate::service::query::lookup::Lookup;
 use crate::service::record::{field, keys};
+use crate::service::vector::Declaration;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::field_types::{FieldType, Kind, Openness, TableTypes};
@@ -79,6 +80,8 @@ pub struct TableSchema {
     pub topic: String,
     pub triggers: Triggers,
     pub create_limits: Vec<String>,
+    pub search_limits: Vec<String>,
+    pub vector: Option<Declaration>,
     pub declared: Declared,
 }
 
@@ -165,6 +168,21 @@ impl TableSchema {
         self.triggers.values().any(|trigger| trigger.has_op(op))
     }
 
+    /// Returns the field in which writes give the table its vectors.
+    pub fn vector_field(&self) -> Option<&str> {
+        self.vector.as_ref().filter(|vector| vector.dimensions.is_some()).map(|vector| &*vector.field)
+    }
+
+    /// Returns the field whose text is embedded.
+    pub fn embedded_field(&self) -> Option<&str> {
+        self.vector.as_ref().filter(|vector| vector.dimensions.is_none()).map(|vector| &*vector.field)
+    }
+
+    /// Whether this is a current or an old name of the [vector field](Self::vector_field).
+    pub fn is_vector(&self, name: &str) -> bool {
+        self.vector_field().is_some_and(|field| field == self.declared.current(name))
+    }
+
     pub fn has_integer_ids(&self) -> bool {
         self.policy.typed_values && self.types.has_integer_ids()
     }
@@ -226,6 +244,7 @@ impl TableSchema {
             && (self.types.openness != Openness::Open || name.contains('.'))
             && self.types.get(name).is_none()
             && !self.declared.is_dropped(name)
+            && !self.is_vector(name)
             && self.declared.names(name).count() == 1
     }
 

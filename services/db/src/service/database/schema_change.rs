@@ -3,7 +3,9 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{alteration, defaults, deletion, events, marks, misfits, partial_index, rates, review, user_tables};
+use super::{
+    alteration, defaults, deletion, events, marks, misfits, partial_index, rates, review, user_tables, vector_schema,
+};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -74,6 +76,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     }
     let mut schema = Schema::parse(source)?;
     rates::check_format(tx, &schema)?;
+    vector_schema::check_format(tx, &schema)?;
     alteration::retire_names(old, &mut schema)?;
     events::admit_triggers(tx, old, &mut schema)?;
     let text = serde_json::to_string(&schema.source).map_err(|why| bad("tables", why))?;
@@ -110,6 +113,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         }
         warnings.extend(defaults::warnings(&section, before, table)?);
         align(&mut section, before, table, is_upgraded)?;
+        warnings.extend(vector_schema::align(&mut section, table, is_upgraded)?);
         ready &= is_ready(&section)?;
         // This does not affect `ready`, because a caller may repeat the call until that is true.
         misfits::recount(&mut section, table)?;

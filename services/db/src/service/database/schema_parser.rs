@@ -9,6 +9,7 @@ use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::shape::{self, Shape};
 use super::triggers::{self, Triggers};
 use super::validator::{Defaults, Measure};
+use super::vector_schema::{self, WrittenVector};
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
 use crate::service::query::lookup::Lookup;
@@ -42,6 +43,7 @@ struct Definition {
     triggers: Triggers,
     ids: Option<String>,
     limits: WrittenLimits,
+    vector: Option<WrittenVector>,
     // [`Declared`] reads these.
     #[serde(rename = "renamed")]
     _renamed: IgnoredAny,
@@ -165,14 +167,16 @@ impl Parser<'_> {
         if !written.is_object() {
             return Err(bad(&place, "must be an object"));
         }
-        let Definition { schema, rules, fields, indexes, references, search, topic, triggers, ids, limits, .. } =
-            Definition::deserialize(written).map_err(|why| bad(&place, why))?;
+        let Definition {
+            schema, rules, fields, indexes, references, search, topic, triggers, ids, limits, vector, ..
+        } = Definition::deserialize(written).map_err(|why| bad(&place, why))?;
         if topic.len() > NAME_BYTES_MAX {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
         }
         let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
         table.policy = self.policy;
         table.create_limits = rates::parse(&format!("{place}.limits.create"), limits.create)?;
+        table.search_limits = rates::parse_search(&format!("{place}.limits.search"), limits.search)?;
         table.types = self.types.remove(name).unwrap_or_default();
         table.ids_are_users = match ids.as_deref() {
             None => false,
@@ -213,6 +217,9 @@ impl Parser<'_> {
         for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
             let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
             table.references.insert(field, reference);
+        }
+        if let Some(vector) = vector {
+            table.vector = Some(vector_schema::parse(&format!("{place}.vector"), vector, &table)?);
         }
         add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
         Ok(table)

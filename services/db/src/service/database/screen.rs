@@ -33,7 +33,9 @@ pub fn read_terms(view: &View, _: ReadTermsRequest) -> Result<Terms> {
     };
     let publishing = schema.tables.values().filter(|table| !table.topic.is_empty());
     let topics = publishing.map(|table| (table.name.clone(), table.topic.clone())).collect();
-    Ok(Terms { edition: schema.source.edition.year(), topics })
+    let embedding = schema.tables.values().filter(|table| table.embedded_field().is_some());
+    let embedded = embedding.map(|table| table.name.clone()).collect();
+    Ok(Terms { edition: schema.source.edition.year(), topics, embedded })
 }
 
 async fn terms(ingress: &dyn Ingress, database: &str) -> Result<Terms> {
@@ -69,6 +71,7 @@ async fn is_exact(ingress: &dyn Ingress, endpoint: &Endpoint, request: &Value) -
 
 async fn admit(ingress: &dyn Ingress, sender: &Sender, endpoint: &Endpoint, body: &[u8]) -> Result<()> {
     if endpoint.name == SetSchemaRequest::ENDPOINT {
+        check_embedding(ingress, body).await?;
         return check_topics(ingress, body).await;
     }
     if !Policy::of(sender.edition).needs_declared_tables {
@@ -161,6 +164,19 @@ async fn check_topics(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
         let topic = table["topic"].as_str().unwrap_or_default();
         if !topic.is_empty() && stored.topics.get(&normalized(name)).is_none_or(|old| old != topic) {
             let detail = format!("tables.{name}.topic: a new topic needs the scope event:Publish");
+            return Err(Error { detail, ..refusal });
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a schema that begins to embed the texts of a table, unless its caller may pay for that.
+async fn check_embedding(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
+    let Err(refusal) = ingress.may_call(&Endpoint::of::<service_ai::EmbedRequest>()) else { return Ok(()) };
+    let request: SetSchemaRequest = decode(body)?;
+    for (name, _) in request.tables.0.iter().filter(|(_, table)| !table["vector"]["from"].is_null()) {
+        if !terms(ingress, &request.database).await?.embedded.contains(&normalized(name)) {
+            let detail = format!("tables.{name}.vector.from: embedding texts needs the scope or grant ai:Embed");
             return Err(Error { detail, ..refusal });
         }
     }

@@ -14,7 +14,7 @@ use super::limits::{BYTES_MAX, ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, char
 use super::references::{self, Plan, Restriction};
 use super::schema::{Schema, Setter, TableSchema};
 use super::selection::Selector;
-use super::{marks, permissions, tombstones, typed_write, user_tables};
+use super::{marks, permissions, tombstones, typed_write, user_tables, vector_records};
 use crate::api::*;
 use crate::service::access::rules::not_allowed;
 use crate::service::query::budget::Budget;
@@ -26,6 +26,7 @@ use crate::service::record::stored::{self, Record};
 use crate::service::table::head::TableState;
 use crate::service::table::history::{self, Recorder};
 use crate::service::table::part;
+use crate::service::vector;
 use crate::service::write::commit::not_found;
 use sdk::prelude::*;
 use serde_json::Value;
@@ -224,6 +225,8 @@ impl<'a> Transaction<'a> {
         if let Some(requested) = requested {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
+        let vector = vector_records::take(table, old.as_ref(), &write.unset, &mut new)?;
+        self.written_bytes += vector.bytes();
         if let Some(problem) = table.problem(id, &new)? {
             let mut bad = table.bad_fields(id, &new)?;
             // A user who cannot read the record learns only about the fields that they have written.
@@ -245,6 +248,11 @@ impl<'a> Transaction<'a> {
         let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
         let version = self.store(tx, table, id, held, &new)?;
         let (position, given) = (created.unwrap_or(version), &write.record.0);
+        if table.vector.is_some() {
+            let mut section = tx.section(&table.name);
+            vector_records::follow(&mut section, table, position, old.as_ref(), &new)?;
+            vector_records::apply(&mut section, position, vector)?;
+        }
         if is_converting {
             let written = Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration };
             guard::follow(tx, table, &written)?;
@@ -291,7 +299,10 @@ impl<'a> Transaction<'a> {
             Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, table, &table.rules.read, id, old)?,
             _ => false,
         };
-        let is_changed = |name: &String| requested.get(name) != before.get(name) || (is_hidden && is_named(name));
+        // The stored vector is not in the record, so it cannot be compared either.
+        let is_changed = |name: &String| {
+            requested.get(name) != before.get(name) || ((is_hidden || table.is_vector(name)) && is_named(name))
+        };
         for (name, setter) in table.fields.iter().filter(|(name, _)| is_changed(name)) {
             let is_allowed = match (setter, old) {
                 (Setter::Fixed, None) => true,
@@ -328,6 +339,7 @@ impl<'a> Transaction<'a> {
             let version = self.log(&mut section, table, &mut state, "delete", &record.id, Some(&record))?;
             state.own.remove(&mut section, &record)?;
             guard::forget(&mut section, record.created)?;
+            vector::forget(&mut section, record.created)?;
             state.head.count -= 1;
             state.save(&mut section)?;
             self.events.add(&section, table, "delete", version, Some(&record), None)?;
@@ -338,6 +350,7 @@ impl<'a> Transaction<'a> {
                 (record.created, stored::object(&record.json)?, self.is_of_migration);
             let version = self.store(tx, table, &record.id.clone(), Some(record), &data)?;
             let (old, new, given) = (Some(&old), &fields::completed(table, &data), &Data::new());
+            vector_records::follow(&mut tx.section(&table.name), table, position, old, &data)?;
             guard::follow(tx, table, &Written { position, version, old, new, given, is_of_migration })?;
         }
         Ok(first.unwrap_or(0))

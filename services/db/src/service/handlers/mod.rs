@@ -8,6 +8,7 @@ pub mod get;
 pub mod groups;
 pub mod indexes;
 pub mod live_page;
+pub mod near;
 pub mod reads;
 pub mod rules;
 pub mod search;

@@ -2,7 +2,7 @@
 //! [text](crate::service::record::text), and whose planner may use the table's
 //! [search index](crate::service::index::postings).
 
-use super::formats;
+use super::{formats, near};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
 use crate::service::database::routing;
@@ -11,7 +11,7 @@ use crate::service::query::page::page_size;
 use crate::service::record::field;
 use crate::service::record::text::Wanted;
 use crate::service::table::kind::{Kind, Target};
-use crate::service::unparsed::{self, SearchPage, bodies};
+use crate::service::unparsed::{self, SearchPage, SearchPageV2, bodies};
 use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::call;
@@ -34,15 +34,37 @@ pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<Con
 }
 
 pub async fn search(cx: Cx, req: unparsed::Search) -> Result<SearchPage> {
-    search_as(&cx, None, req).await
+    search_as(&cx, None, req.body).await.map(SearchPage::from)
 }
 
 pub async fn user_search(cx: Cx, user: EndUser, req: unparsed::Search) -> Result<SearchPage> {
-    search_as(&cx, Some(&user), req).await.map_err(hide_table)
+    search_as(&cx, Some(&user), req.body).await.map(SearchPage::from).map_err(hide_table)
 }
 
-async fn search_as(cx: &Cx, user: Option<&EndUser>, req: unparsed::Search) -> Result<SearchPage> {
-    let SearchRequest { table, text, query, params, limit, cursor, fields } = req.body;
+pub async fn search_v2(cx: Cx, req: unparsed::SearchV2) -> Result<SearchPageV2> {
+    search_v2_as(&cx, None, req.body).await.map(SearchPageV2::from)
+}
+
+pub async fn user_search_v2(cx: Cx, user: EndUser, req: unparsed::SearchV2) -> Result<SearchPageV2> {
+    search_v2_as(&cx, Some(&user), req.body).await.map(SearchPageV2::from).map_err(hide_table)
+}
+
+async fn search_v2_as(cx: &Cx, user: Option<&EndUser>, req: SearchV2Request) -> Result<bodies::SearchPageV2> {
+    if !req.near.0.is_null() {
+        return near::search(cx, user, req).await;
+    }
+    let SearchV2Request { table, text, query, params, limit, cursor, fields, .. } = req;
+    let released = SearchRequest { table, text, query, params, limit, cursor, fields };
+    if released.text.is_empty() {
+        // Only the released request requires `text`, and its error must stay the same.
+        sdk::Endpoint::of::<SearchRequest>().check(&wire::endpoint::encode(&released)?)?;
+    }
+    let bodies::SearchPage { records, versions, total, cursor, warnings } = search_as(cx, user, released).await?;
+    Ok(bodies::SearchPageV2 { records, versions, total, cursor, warnings, ..Default::default() })
+}
+
+async fn search_as(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<bodies::SearchPage> {
+    let SearchRequest { table, text, query, params, limit, cursor, fields } = req;
     let (limit, fields) = (page_size(0, limit)?, field::outermost_paths(&fields)?);
     rules::check_asked(cx, &table, "", &query, &params.0, user)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &text, Direction::Descending)?.0);
@@ -58,12 +80,12 @@ async fn search_as(cx: &Cx, user: Option<&EndUser>, req: unparsed::Search) -> Re
         return Err(NO_SEARCH.because("the table has no search index: choose its fields with ConfigureSearch"));
     }
     if Wanted::parse(&bindings.text).terms().next().is_none() {
-        return Ok(SearchPage::default());
+        return Ok(bodies::SearchPage::default());
     }
     let order = "desc".into();
     let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
     let found = formats::run(cx, first, &bindings, limit).await?;
     let total = found.totals.count;
     let bodies::Page { records, versions, cursor, warnings } = found.shown(&bindings.text, Direction::Descending);
-    Ok(bodies::SearchPage { records, versions, total, cursor, warnings }.into())
+    Ok(bodies::SearchPage { records, versions, total, cursor, warnings })
 }

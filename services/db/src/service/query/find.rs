@@ -31,6 +31,12 @@ pub fn each(
     budget: &mut Budget,
     on_match: &mut dyn FnMut(Record, Document) -> ControlFlow<()>,
 ) -> Result<()> {
+    let query = narrowed(rows, part, query, budget)?;
+    Relations::within(rows, budget, |relations| visit(relations, (rows, part), &query, expected, on_match))
+}
+
+/// Runs the passes of [`narrow`] that may help.
+pub fn narrowed<'a>(rows: &impl Read, part: &Part, query: &'a Query, budget: &mut Budget) -> Result<Cow<'a, Query>> {
     let mut query = Cow::Borrowed(query);
     for most in narrow::PASSES.get() {
         if !narrow::may_help(rows, part, &query, most)? {
@@ -38,5 +44,5 @@ pub fn each(
         }
         query = Cow::Owned(narrow::pass(rows, &query, most, budget)?);
     }
-    Relations::within(rows, budget, |relations| visit(relations, (rows, part), &query, expected, on_match))
+    Ok(query)
 }

@@ -16,6 +16,7 @@ pub mod groups;
 pub mod lookup;
 pub mod merge;
 mod narrow;
+pub mod nearest;
 mod nulls;
 pub mod order;
 pub mod page;

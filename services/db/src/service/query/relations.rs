@@ -300,10 +300,10 @@ fn matching(
     Ok(is_match.then_some((record, document)))
 }
 
-type OnRow<'a> = &'a mut dyn FnMut(&Plan, Found) -> Result<ControlFlow<()>>;
+pub(super) type OnRow<'a> = &'a mut dyn FnMut(&Plan, Found) -> Result<ControlFlow<()>>;
 
 /// Calls `on_row` for each row of the cheapest plan until it returns a break.
-fn candidates(rows: &impl Read, part: &Part, query: &Query, expected: usize, on_row: OnRow) -> Result<()> {
+pub(super) fn candidates(rows: &impl Read, part: &Part, query: &Query, expected: usize, on_row: OnRow) -> Result<()> {
     if *query == NEVER {
         return Ok(());
     }

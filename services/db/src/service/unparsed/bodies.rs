@@ -83,6 +83,16 @@ api_types! {
         pub warnings: Vec<String>,
     }
 
+    pub struct SearchPageV2 {
+        pub records: Vec<String>,
+        pub versions: Vec<i64>,
+        pub total: i32,
+        pub cursor: String,
+        pub warnings: Vec<String>,
+        pub scores: Vec<f64>,
+        pub waiting: i32,
+    }
+
     pub struct UserCommit {
         pub table: String,
         pub user: String,

@@ -76,6 +76,7 @@ pub type Page = Unparsed<ReadResponse, (Vec<String>, Vec<i64>, String)>;
 pub type PageV3 = Unparsed<ReadV3Response, bodies::Page>;
 pub type OneRecord = Unparsed<GetResponse, bodies::OneRecord>;
 pub type SearchPage = Unparsed<SearchResponse, bodies::SearchPage>;
+pub type SearchPageV2 = Unparsed<SearchV2Response, bodies::SearchPageV2>;
 
 /// Declares requests of the same endpoints as their declared types. `request` and `reply` are their [`TextCodec`].
 macro_rules! same_endpoints {
@@ -122,6 +123,7 @@ same_endpoints! {
     ReadV3(ReadV3Request, ReadV3Request) -> PageV3 { request: requests::read, reply: replies::page_v3 };
     WatchPage(WatchPageRequest, WatchPageRequest) -> PageV3 { reply: replies::page_v3 };
     Search(SearchRequest, SearchRequest) -> SearchPage { reply: replies::search_page };
+    SearchV2(SearchV2Request, SearchV2Request) -> SearchPageV2 { reply: replies::search_page_v2 };
     Create(CreateRequest, bodies::Create) -> CreateResponse { request: requests::create, reply: replies::created };
     Update(UpdateRequest, bodies::Update) -> UpdateResponse { request: requests::update };
     Batch(BatchRequest, bodies::Batch) -> BatchResponse { request: requests::batch };

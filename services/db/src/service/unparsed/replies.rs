@@ -1,6 +1,6 @@
 //! Writes binary replies as the JSON that callers receive, and copies their records instead of parsing them.
 
-use super::bodies::{OneRecord, SearchPage};
+use super::bodies::{OneRecord, SearchPage, SearchPageV2};
 use crate::api::CreateResponse;
 use serde::{Deserialize, Serialize};
 use wire::codec::{decode, decode_borrowed};
@@ -42,6 +42,12 @@ pub fn search_page(reply: &[u8]) -> Option<String> {
     let SearchPage { records, versions, total, cursor, warnings } = decode(reply).ok()?;
     let printer = Printer::page(records, &versions)?.field("total", &total)?;
     printer.field("cursor", &cursor)?.field("warnings", &warnings)?.end()
+}
+
+pub fn search_page_v2(reply: &[u8]) -> Option<String> {
+    let SearchPageV2 { records, versions, total, cursor, warnings, scores, waiting } = decode(reply).ok()?;
+    let printer = Printer::page(records, &versions)?.field("total", &total)?.field("cursor", &cursor)?;
+    printer.field("warnings", &warnings)?.field("scores", &scores)?.field("waiting", &waiting)?.end()
 }
 
 pub fn created(reply: &[u8]) -> Option<String> {

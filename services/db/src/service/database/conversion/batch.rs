@@ -5,7 +5,7 @@ use super::state::{self, Conversion, QUEUE, has_value};
 use crate::api::*;
 use crate::service::database::fields::{self, Data};
 use crate::service::database::schema::{Schema, TableSchema};
-use crate::service::database::{catalog, deletion_rows, marks, migrations, references, tombstones};
+use crate::service::database::{catalog, deletion_rows, marks, migrations, references, tombstones, vector_records};
 use crate::service::index::{definition, unique};
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::{CHANGES_KEPT, TableState};
@@ -221,6 +221,9 @@ fn check_fields(given: &Data) -> Result<()> {
 
 /// Replaces the earlier names of fields in a result, and leaves out the dropped ones.
 pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) -> Result<()> {
+    if let Some(name) = result.set.0.keys().chain(&result.unset).find(|name| table.is_vector(name)) {
+        return Err(BAD_RECORD.because(format!("{name}: a conversion cannot change a vector. Write it with Update")));
+    }
     // The function sees a renamed field under both names, so removing only the earlier one may mean a rename.
     for old in &result.unset {
         let new = table.declared.current(old);
@@ -305,6 +308,7 @@ impl<'a> Writer<'a> {
             recorder.add(&mut section, version, held)?;
         }
         let record = Record { id: id.into(), created: held.map_or(version, |held| held.created), version, json };
+        vector_records::follow(&mut section, table, record.created, old, new)?;
         unique::refuse(&state.own.replace(&mut section, held, &record)?).map(|()| version)
     }
 }

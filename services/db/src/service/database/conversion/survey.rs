@@ -4,7 +4,7 @@ use super::batch::resolve;
 use super::state::{Conversion, has_value};
 use crate::api::{inner::*, *};
 use crate::service::database::fields::{self, Data};
-use crate::service::database::{catalog, schema::TableSchema};
+use crate::service::database::{catalog, schema::TableSchema, vector_records};
 use crate::service::index::unique;
 use crate::service::record::document::Document;
 use sdk::prelude::*;
@@ -33,9 +33,11 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
             data.retain(|name, _| !result.unset.contains(name));
             data.extend(result.set.0);
         }
+        let stored = (!req.are_new && table.vector.is_some()).then(|| data.clone());
+        let bad_vector = vector_records::take(table, stored.as_ref(), &[], &mut data).err().map(|error| error.detail);
         let document = Document { id: data.get("id").cloned().unwrap_or_default(), data };
         let id = document.id.as_str().unwrap_or_default();
-        tried.problems.push(table.problem(id, &document.data)?.unwrap_or_default());
+        tried.problems.push(bad_vector.or(table.problem(id, &document.data)?).unwrap_or_default());
         tried.undeclared.push(table.undeclared(&document.data).unwrap_or_default());
         tried.keys.push(JsonObject(unique_keys(table, &document)?));
         tried.inputs.push(super::input(table, &filled, document.data.clone()));

@@ -1,0 +1,115 @@
+//! The `vector` of a table's definition, and what a change of it does to the stored vectors.
+
+use super::names;
+use super::schema::{Schema, Setter, TableSchema, is_required};
+use super::schema_syntax::{bad, top_level};
+use super::shape::TEXT;
+use crate::api::*;
+use crate::service::query;
+use crate::service::table::head::TableState;
+use crate::service::vector::{self, Declaration, STATE, State};
+use sdk::prelude::*;
+
+const FORM: &str = "write { from = \"text\" }, or { field = \"embedding\", dimensions = 384 }";
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "`vector` with `from`, or with `field` and `dimensions`")]
+pub struct WrittenVector {
+    from: Option<String>,
+    field: Option<String>,
+    dimensions: Option<i64>,
+}
+
+/// Parses the declaration of a table whose other parts have been parsed.
+pub fn parse(place: &str, written: WrittenVector, table: &TableSchema) -> Result<Declaration> {
+    let (name, dimensions) = match written {
+        WrittenVector { from: Some(name), field: None, dimensions: None } => (name, None),
+        WrittenVector { from: None, field: Some(name), dimensions: Some(dimensions) } => {
+            let dimensions = usize::try_from(dimensions).ok().filter(|it| (1..=DIMENSIONS_MAX).contains(it));
+            let why = || bad(&format!("{place}.dimensions"), format!("must be from 1 to {DIMENSIONS_MAX}"));
+            (name, Some(dimensions.ok_or_else(why)?))
+        }
+        _ => return Err(bad(place, FORM)),
+    };
+    top_level(place, &name)?;
+    let field = table.declared.current(&name).to_string();
+    if let Some(why) = other_use(table, &field).filter(|_| dimensions.is_some()) {
+        return Err(bad(place, format!("{field} is stored beside the record, so it cannot {why}")));
+    }
+    Ok(Declaration { field, dimensions })
+}
+
+/// Names a part of the definition that needs the field to be in the record.
+fn other_use(table: &TableSchema, field: &str) -> Option<&'static str> {
+    let is_stamped = matches!(table.fields.get(field), Some(Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt));
+    let uses = [
+        (table.json_schema.as_ref().is_some_and(|schema| is_required(schema, field)), "be required"),
+        (table.declared.backfill.contains_key(field), "have a default or a backfill"),
+        (table.references.contains_key(field), "be a reference"),
+        (is_stamped, "be set to a user or a time"),
+    ];
+    uses.into_iter().find(|(is_used, _)| *is_used).map(|(_, why)| why)
+}
+
+/// Refuses a schema that an older node could not read.
+pub fn check_format(tx: &Tx, schema: &Schema) -> Result<()> {
+    let has_vectors = schema.source.tables.values().any(|table| table.get("vector").is_some());
+    // Gate: vectors.
+    if has_vectors && !tx.is_active(sdk::Format::V7) { Err(query::pending("vector", 7)) } else { Ok(()) }
+}
+
+/// Says why the field in `from` can have no text, if that is so.
+pub fn problem(schema: &Schema, table: &TableSchema) -> Option<String> {
+    let field = table.embedded_field()?;
+    let named = names::look_up(schema, table, &top_level("", field).ok()?);
+    let why = match named.problem {
+        Some((problem, advice)) => problem + &advice,
+        None if named.types & TEXT == 0 => format!("{field} is not declared as text"),
+        None => return None,
+    };
+    Some(format!("tables.{}.vector.from: {why}", table.name))
+}
+
+/// Brings the vectors of the table in this section in line with its definition, and returns a warning if there is one.
+pub fn align(tx: &mut Tx, table: &TableSchema, is_upgraded: bool) -> Result<Option<String>> {
+    let mut kept = tx.get(&STATE)?;
+    if let Some(state) = &mut kept {
+        state.field = table.declared.current(&state.field).into();
+    }
+    if let Some(mut state) = kept.take_if(|state| table.vector != Some(declaration_of(state))) {
+        if !state.is_embedded && state.count > 0 && !table.declared.dropped.contains(&state.field) {
+            return keep_undeclared(tx, table, state).map(Some);
+        }
+        state.clear(tx)?;
+        tx.delete(&STATE)?;
+    }
+    let Some(Declaration { field, dimensions }) = table.vector.clone() else { return Ok(None) };
+    let new =
+        State { field, is_embedded: dimensions.is_none(), dimensions: dimensions.unwrap_or(0), ..State::default() };
+    let mut state = kept.unwrap_or(new);
+    if !state.is_declared || is_upgraded {
+        state.is_declared = true;
+        let records = TableState::load(tx)?.head.count;
+        state.begin_pass(tx, records)?;
+    }
+    // The work has stopped if an earlier schema left the table out.
+    vector::wake(tx)?;
+    tx.put(&STATE, &state).map(|()| None)
+}
+
+fn declaration_of(state: &State) -> Declaration {
+    Declaration { field: state.field.clone(), dimensions: (!state.is_embedded).then_some(state.dimensions) }
+}
+
+/// Given vectors exist nowhere else, so only `dropped` deletes them. They stay for a rollback of the schema.
+fn keep_undeclared(tx: &mut Tx, table: &TableSchema, state: State) -> Result<String> {
+    let place = format!("tables.{}.vector", table.name);
+    let stored = format!("{} holds {} vectors of {} dimensions", state.field, state.count, state.dimensions);
+    if table.vector.is_some() {
+        let advice =
+            format!("List it in `renamed`, or delete them with dropped = [{:?}] and use another field", state.field);
+        return Err(bad(&place, format!("{stored}. {advice}")));
+    }
+    tx.put(&STATE, &State { is_declared: false, pass: None, ..state })?;
+    Ok(format!("{place}: is not declared, but {stored}. They are kept until that field is in `dropped`"))
+}

@@ -1,0 +1,91 @@
+//! Stores the [codes](super::codes) of a table in blocks, so that a search reads few rows.
+//!
+//! A transaction could not rewrite a block for each of its records. A write therefore only lists its record as
+//! *unpacked*, and a timer packs it. A search compares the unpacked vectors exactly, and so sees every write at once.
+
+use super::codes::{self, Bound, Estimator};
+use super::{CENTRE, CODES, State, UNPACKED, VECTORS, values};
+use sdk::prelude::*;
+use service_support_common::test_limits::Limit;
+
+/// A table gets its centre and its codes once it has more than this many vectors.
+pub const EXACT_MAX: Limit<usize> = Limit { normal: 256, in_tests: 8 };
+const BLOCK_BYTES: Limit<usize> = Limit { normal: 8 << 10, in_tests: 100 };
+const PACKED_AT_ONCE: Limit<usize> = Limit { normal: 200, in_tests: 5 };
+const BLOCKS_AT_ONCE: usize = 128;
+
+/// Packs the next unpacked vectors, and returns whether more of them wait.
+pub fn pack(tx: &mut Tx, state: &mut State) -> Result<bool> {
+    if !state.has_centre {
+        if state.count as usize <= EXACT_MAX.get() {
+            return Ok(false);
+        }
+        let centre = mean(tx)?;
+        tx.put(&CENTRE, &values::to_bytes(&centre))?;
+        state.has_centre = true;
+    }
+    let positions = tx.scan(&UNPACKED).take(PACKED_AT_ONCE.get())?;
+    let centre = values::from_bytes(&tx.get_or_default(&CENTRE)?);
+    for (position, ()) in &positions {
+        let vector = tx.get_at(&VECTORS, position)?.map(|stored| values::from_bytes(&stored.values));
+        let code = vector.map(|vector| codes::encode(*position, &vector, &centre));
+        replace(tx, *position, code.as_deref(), codes::length(&centre))?;
+        tx.delete_at(&UNPACKED, position)?;
+    }
+    Ok(positions.len() == PACKED_AT_ONCE.get())
+}
+
+/// Returns the mean of the first vectors. If later ones lie elsewhere, their bounds are wider, but they still hold.
+fn mean(rows: &impl Read) -> Result<Vec<f32>> {
+    let first = rows.scan(&VECTORS).take(EXACT_MAX.get())?;
+    let mut mean = vec![];
+    for (_, stored) in &first {
+        let rotated = codes::rotated(&values::from_bytes(&stored.values));
+        mean.resize(rotated.len(), 0.0);
+        mean.iter_mut().zip(rotated).for_each(|(sum, number)| *sum += number / first.len() as f32);
+    }
+    Ok(mean)
+}
+
+fn replace(tx: &mut Tx, position: i64, code: Option<&[u8]>, code_bytes: usize) -> Result<()> {
+    let (key, block) = tx.scan(&CODES).before(&(position + 1)).backwards().first()?.unwrap_or_default();
+    let mut all: Vec<&[u8]> = block.0.chunks(code_bytes).filter(|old| codes::position(old) != position).collect();
+    if let Some(code) = code {
+        all.insert(all.partition_point(|other| codes::position(other) < position), code);
+    }
+    if all.is_empty() {
+        return tx.delete_at(&CODES, &key);
+    }
+    for (at, part) in all.chunks((BLOCK_BYTES.get() / code_bytes).max(1)).enumerate() {
+        let key = if at == 0 { key } else { codes::position(part[0]) };
+        tx.put_at(&CODES, &key, &Bytes(part.concat()))?;
+    }
+    Ok(())
+}
+
+/// Returns a bound and a position for every vector of the table. Some of the positions may have lost their vector.
+pub fn bounds(rows: &impl Read, state: &State, vector: &[f32]) -> Result<Vec<(Bound, i64)>> {
+    if state.count as usize <= EXACT_MAX.get() {
+        let all = rows.scan(&VECTORS).take(EXACT_MAX.get())?;
+        return Ok(all.into_iter().map(|(position, _)| (Bound::UNKNOWN, position)).collect());
+    }
+    let mut bounds = Vec::with_capacity(state.count as usize);
+    if let Some(centre) = rows.get(&CENTRE)? {
+        let estimator = Estimator::new(vector, &values::from_bytes(&centre));
+        let mut after = -1;
+        loop {
+            let blocks = rows.scan(&CODES).after(&after).take(BLOCKS_AT_ONCE)?;
+            let Some((last, _)) = blocks.last() else { break };
+            after = *last;
+            blocks.iter().for_each(|(_, block)| estimator.add_bounds(&block.0, &mut bounds));
+        }
+    }
+    let packed = bounds.len();
+    for (position, ()) in rows.scan(&UNPACKED).take(usize::MAX)? {
+        match bounds[..packed].binary_search_by_key(&position, |(_, position)| *position) {
+            Ok(outdated) => bounds[outdated].0 = Bound::UNKNOWN,
+            Err(_) => bounds.push((Bound::UNKNOWN, position)),
+        }
+    }
+    Ok(bounds)
+}
