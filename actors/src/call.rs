@@ -9,6 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Instant;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
@@ -111,4 +112,12 @@ pub(crate) fn boxed<F: Future>(create: impl FnOnce() -> F) -> Pin<Box<F>> {
 /// Returns the account whose limits a call in `account` uses. An installation shares those of its host.
 pub(crate) fn limited_as(account: &Arc<str>) -> Arc<str> {
     wire::installation::split(account).map_or_else(|| account.clone(), |(host, _)| host.into())
+}
+
+/// Returns the account in which a handler's call of `endpoint` runs. An installation has no providers and no allowances
+/// of its own, so its host pays. The grant is checked when the installation declares such work.
+#[doc(hidden)]
+pub fn account_for(account: &Arc<str>, endpoint: &Endpoint) -> Arc<str> {
+    let is_paid = endpoint.has(Property::SpendsMoney) && !endpoint.has(Property::InPackages);
+    if is_paid { limited_as(account) } else { account.clone() }
 }

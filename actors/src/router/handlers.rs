@@ -4,7 +4,7 @@ use super::Router;
 use super::invocations::{Invocations, Running, is_invocation};
 use super::live_query::TrustedReplicas;
 use crate::blocking::compute::ComputePool;
-use crate::call::{Answer, Call, catch_panic, limited_as, log_panic};
+use crate::call::{Answer, Call, account_for, catch_panic, limited_as, log_panic};
 use crate::call_id::CallId;
 use crate::clock::{monotonic_now, wait_for_time};
 use crate::fairness::Turns;
@@ -201,7 +201,8 @@ impl HandlerCaller {
 
     /// Stale reads are never allowed, because the handler's own reply could not be marked as stale.
     fn new_call(&self, endpoint: Endpoint, body: Bytes, request_id: RequestId, timeout: Duration) -> Call {
-        let (account, deadline) = (self.account.clone(), self.deadline.min(monotonic_now() + timeout));
+        let account = account_for(&self.account, &endpoint);
+        let deadline = self.deadline.min(monotonic_now() + timeout);
         Call { account, endpoint, request_id, deadline, trace: trace::current(), body, stale_ok: false }
     }
 

@@ -4,7 +4,7 @@ use super::chance::Fault;
 use super::executor::{Role, lock};
 use super::shards::{Address, GROUPS, KEY, PUBLIC_URL};
 use super::world::World;
-use actors::call::{Answer, Call, Dispatch, Pending};
+use actors::call::{Answer, Call, Dispatch, Pending, account_for};
 use actors::call_id::{self, CallId};
 use actors::router::rules::{self, CALL_TIME_MAX, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
 use actors::shard::{Command, ReplyTo, RunCommand};
@@ -240,7 +240,8 @@ impl Caller for Handler {
         let inner = CallId::inner(&self.call.request_id, self.calls.fetch_add(1, Ordering::Relaxed));
         let (world, request_id) = (self.world.clone(), inner.map_or(RequestId::None, RequestId::from));
         let deadline = self.call.deadline.min(world.instant() + CALL_TIME_MAX);
-        let call = Call { endpoint, request_id, deadline, body, ..self.call.clone() };
+        let account = account_for(&self.call.account, &endpoint);
+        let call = Call { account, endpoint, request_id, deadline, body, ..self.call.clone() };
         Box::pin(async move {
             let service = world.program.services.get(call.endpoint.service);
             if let Some((declared, _)) = service.and_then(|service| service.run(call.endpoint.name)) {

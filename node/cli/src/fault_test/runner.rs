@@ -84,7 +84,9 @@ impl Runner {
         let services = services.into_iter().chain([node_server::accounts::service()]);
         let services = services.map(|service| (service.name(), Arc::new(service))).collect();
         let (engine, runtime) = (adapters::engine()?, node_push::runtime()?);
-        let program = Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime });
+        let has_model = project.has_model();
+        let program =
+            Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime, has_model });
         Ok(Runner { program, project, timeout, is_strict, loaded: BTreeMap::new() })
     }
 

@@ -33,6 +33,8 @@ const JOB_RETRY: Duration = Duration::from_secs(2);
 const SETTLING_MAX: Duration = Duration::from_secs(120);
 /// The longest that a call is delayed so that it races with a timer. A client's timeout is longer than this.
 const MEETING_MAX: Duration = Duration::from_secs(5);
+/// The endpoint of the timer that starts the embedding of texts.
+const VECTOR_TIMER: &str = "UpdateVectors";
 /// The endpoint of the timer that starts a job, or ends its lease.
 pub(super) const JOB_TIMER: &str = "~Job";
 const TIMER_POLL: Duration = Duration::from_millis(5);
@@ -46,6 +48,8 @@ pub struct Program {
     pub engine: SharedEngine,
     /// The runtime on which the engine talks to its process.
     pub runtime: Arc<tokio::runtime::Runtime>,
+    /// Whether the [stand-in](super::model) answers `ai`.
+    pub has_model: bool,
 }
 
 /// The state from which a run starts.
@@ -117,7 +121,7 @@ impl World {
             executor: Executor::new(now),
             shards: Mutex::new(Shards::new(stored)),
             timeline: Mutex::default(),
-            resources: Mutex::new(super::model::resources()),
+            resources: Mutex::new(if program.has_model { super::model::resources() } else { Resources::default() }),
             stamps: Stamps::default(),
             code: Mutex::new(code),
             guests: AtomicUsize::new(0),
@@ -258,7 +262,7 @@ impl World {
     fn first_awaited_timer(&self) -> Option<Time> {
         let now = self.executor.now();
         let all_until = now.max(*lock(&self.recovered_at));
-        let is_awaited = |one: &Due| one.due <= all_until || one.timer.endpoint == JOB_TIMER;
+        let is_awaited = |one: &Due| one.due <= all_until || [JOB_TIMER, VECTOR_TIMER].contains(&&*one.timer.endpoint);
         self.first_timer(all_until.max(now.plus(JOB_RETRY)), is_awaited)
     }
 

@@ -71,6 +71,19 @@ impl TestedProject {
         *self.file.root.edition
     }
 
+    /// Returns whether a stand-in answers `ai`. The tests of earlier projects may rely on it being not configured.
+    pub fn has_model(&self) -> bool {
+        let embeds = |file: &File| {
+            let databases = file.root.databases.values();
+            databases.flat_map(|database| database.tables.values()).any(|table| table.embedded_field().is_some())
+        };
+        // The push reports a package that cannot be read.
+        let packages = Package::installed(self.tools, &self.file).unwrap_or_default();
+        self.edition() >= wire::Edition::E2027
+            || embeds(&self.file)
+            || packages.iter().any(|(_, package)| embeds(&package.file))
+    }
+
     /// Returns the scopes of the tokens that the project's pages get, or all scopes if they get none.
     pub fn publishable(&self) -> Vec<String> {
         let scopes = Vec::from_iter(self.file.root.apps.values().flat_map(|app| app.publishable.cloned()));

@@ -5,7 +5,7 @@
 //! one, and a text counts as refused only if the model then accepts a trivial one. Any other failure is a *pause*.
 
 use super::vector_records;
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
 use crate::service::record::stored::{self, RECORDS, place};
 use crate::service::record::upgrades;
 use crate::service::table::head::TableState;

@@ -9,6 +9,7 @@ mod conversions;
 mod declared;
 mod declared_model;
 mod edition_changes;
+mod embeddings;
 mod events;
 mod exact_reads;
 mod field_types;
@@ -24,6 +25,8 @@ pub mod sql;
 mod teams;
 mod transactions;
 mod unparsed;
+mod vector_model;
+mod vectors;
 mod watchers;
 
 use super::*;
