@@ -5,6 +5,8 @@ const LONGEST_PAUSE_MS = 2000;
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** The longest deadline of a call that runs a function. */
 const FUNCTION_TIMEOUT_MS = 960_000;
+/** A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome. */
+const WORKER_SEARCH_MS = 3000;
 /** The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen. */
 const RUNS_FUNCTION = /^\/v1\/([\w-]+\.)*(function\/Call$|\w*-[\w-]*\/)/;
 const STILL_RUNNING_HINT = "The function may still be running. Set a longer `timeoutMs`, or call again with this error's `idempotencyKey`.";
@@ -36,14 +38,11 @@ export function asCommonsError(cause) {
   return new CommonsError({ detail: `no answer: ${cause.message}`, code: 0, reason: "no_answer", outcome: "unknown", source: "client" }, { cause });
 }
 
-/** Returns the error that a node sent as JSON. */
-export const nodeError = (object) => new CommonsError(object);
+/** Returns the error that a node sent as JSON, with the trace id that came beside it. */
+export const nodeError = (object, traceId) => Object.assign(new CommonsError(object), traceId && { traceId });
 
 /** Returns the error that a node sent in an HTTP response, with that response's trace id. */
-function responseError(object, response) {
-  const traceId = response.headers?.get("Commons-Trace-Id");
-  return Object.assign(new CommonsError(object), traceId && { traceId });
-}
+const responseError = (object, response) => nodeError(object, response.headers?.get("Commons-Trace-Id"));
 
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
@@ -167,7 +166,8 @@ export class Transport {
         if (!mayPass(error)) throw error;
         this.#current = (node + 1) % this.#urls.length;
         const waitMs = Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2));
-        if (performance.now() + waitMs >= deadline) throw error;
+        const neededMs = outlastsCall && error.reason === "no_worker" ? WORKER_SEARCH_MS : 0;
+        if (performance.now() + waitMs + neededMs >= deadline) throw error;
         if (isPaid && mayHaveRun && cause.cause?.code !== "ECONNREFUSED") throw error;
         await wait(waitMs, signal);
       }
