@@ -2,6 +2,7 @@
 
 use super::file::csv::{COLUMNS_MAX, needs_guard};
 use super::file::{FileFormat, Record};
+use super::vectors;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use clap::Args;
@@ -38,6 +39,7 @@ pub struct Destination {
 pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), Failure> {
     // `Read` takes a table that does not exist as an empty one.
     let described = client.call_json("db", "DescribeTable", &json!({ "table": asked.table })).await?;
+    let vector_field = vectors::field(client, &asked.table).await?;
     let read = async |cursor: String| {
         let request = json!({ "table": asked.table, "query": asked.query, "limit": 1000, "cursor": cursor });
         let mut page = client.call_json("db", "Read", &request).await?;
@@ -47,6 +49,11 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
         {
             let definition = super::definitions(client, &asked.table).await?.own;
             remove_old_names(&mut page["records"], &definition);
+        }
+        if let Some(field) = &vector_field
+            && let Some(records) = page["records"].as_array_mut()
+        {
+            vectors::add(client, &asked.table, field, records).await?;
         }
         if cursor.is_empty() {
             output::warnings(&page);

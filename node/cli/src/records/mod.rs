@@ -12,6 +12,7 @@ mod sql;
 mod stored;
 mod user_export;
 mod users;
+mod vectors;
 
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;

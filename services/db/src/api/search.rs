@@ -71,6 +71,8 @@ pub const NEAR_BYTES_MAX: usize = 2048;
 pub const BAD_VECTOR: Reason = Reason::bad_request("bad_vector");
 /// A search with `near` would compare too many vectors. Narrow it with a condition that has an index.
 pub const TOO_MANY_VECTORS: Reason = Reason::bad_request("too_many_vectors");
+/// The model could not embed an end user's text. The account's request log shows why.
+pub const MODEL_UNAVAILABLE: Reason = Reason::unavailable("model_unavailable");
 
 const ANY_WORDS: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
 const NEAR: Bound = Bound::bytes(0, 128 << 10);

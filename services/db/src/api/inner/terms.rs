@@ -16,7 +16,7 @@ api_types! {
         pub edition: i32,
         /// The topic of each table that has one.
         pub topics: std::collections::BTreeMap<String, String>,
-        /// The tables whose texts are embedded.
-        pub embedded: Vec<String>,
+        /// The field that is embedded, of each table that has one.
+        pub embedded: std::collections::BTreeMap<String, String>,
     }
 }

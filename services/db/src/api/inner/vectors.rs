@@ -121,5 +121,7 @@ api_types! {
         pub problem: String,
         /// Whether the same text would be refused again.
         pub is_final: bool,
+        /// Whether the text only has to wait for a limit, so that this does not count as a refusal.
+        pub is_deferred: bool,
     }
 }

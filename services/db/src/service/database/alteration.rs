@@ -68,7 +68,7 @@ fn defined_names(table: &TableSchema) -> BTreeSet<String> {
 }
 
 /// Returns the top-level names in the name of an index.
-fn indexed_names(index: &str) -> Vec<String> {
+pub fn indexed_names(index: &str) -> Vec<String> {
     let paths = if field::is_search(index) { postings::fields(index) } else { definition::paths(index) };
     paths.iter().map(|path| field::split_first(path).0.into_owned()).collect()
 }

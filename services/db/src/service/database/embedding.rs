@@ -27,6 +27,8 @@ const PROBE: &str = "ok";
 const PAUSE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(60));
 /// The waits before a refused text is sent again, because the refusal may have been a passing failure.
 const RETRIES: [Duration; 3] = [Duration::from_mins(1), Duration::from_mins(16), Duration::from_mins(256)];
+/// How long a text that is too large for what is left of a limit lets the others go first.
+const DEFERRAL: Duration = Duration::from_mins(5);
 /// How often the timer looks whether a running job has ended.
 const RUNNING_CHECK: Duration = Duration::from_secs(1);
 /// The same for a job that has not begun. It waits for as long as its account is suspended or full.
@@ -118,14 +120,20 @@ async fn embed_batch(cx: &Cx, table: &str, batch: Texts) -> Result<Option<Error>
     for one in batch.texts.chunks(1) {
         let request = match ask_model(cx, one).await {
             Ok(reply) => results(table, one, reply),
-            Err(failure) if matches!(failure.code, 429 | 503) => return Ok(Some(failure)),
+            Err(failure) if failure.code == 503 => return Ok(Some(failure)),
             Err(refusal) => {
                 let is_too_long = refusal.is(&TOO_LONG);
                 if !is_too_long && let Some(failure) = probe(cx).await {
                     return Ok(Some(failure));
                 }
                 let result = result_for(&one[0]).problem(shortened(&refusal)).is_final(is_too_long);
-                StoreVectorsRequest::default().table(table.into()).results(vec![result])
+                let result = result.is_deferred(refusal.code == 429);
+                let request = StoreVectorsRequest::default().table(table.into()).results(vec![result]);
+                if refusal.code == 429 {
+                    // What is left of an allowance or a rate limit may be enough for a shorter text.
+                    return call(cx, request.pause(shortened(&refusal))).await.map(|_| Some(refusal));
+                }
+                request
             }
         };
         call(cx, request).await?;
@@ -201,7 +209,7 @@ fn adopt_model(tx: &mut Tx, state: &mut State, model: String, dimensions: usize)
 }
 
 fn store_result(tx: &mut Tx, state: &mut State, result: Embedded) -> Result<()> {
-    let Embedded { position, digest, values, problem, is_final } = result;
+    let Embedded { position, digest, values, problem, is_final, is_deferred } = result;
     let text = text_at(tx, state, position)?;
     if text.as_deref().map(vector_records::digest).as_ref() != Some(&digest) {
         return vector_records::set_text(tx, state, position, text.as_deref());
@@ -212,6 +220,9 @@ fn store_result(tx: &mut Tx, state: &mut State, result: Embedded) -> Result<()> 
     }
     // Another attempt may have got the vector meanwhile.
     let Some(earlier) = tx.get_at(&WAITING, &position)? else { return Ok(()) };
+    if is_deferred {
+        return state.set_waiting(tx, position, Some(&Waiting { due: Some(tx.now().plus(DEFERRAL)), ..earlier }));
+    }
     let due = RETRIES.get(earlier.refusals as usize).filter(|_| !is_final).map(|wait| tx.now().plus(*wait));
     state.set_waiting(tx, position, Some(&Waiting { due, refusals: earlier.refusals + 1, problem }))
 }

@@ -113,7 +113,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         }
         warnings.extend(defaults::warnings(&section, before, table)?);
         align(&mut section, before, table, is_upgraded)?;
-        warnings.extend(vector_schema::align(&mut section, table, is_upgraded)?);
+        warnings.extend(vector_schema::align(&mut section, &schema, table, is_upgraded)?);
         ready &= is_ready(&section)?;
         // This does not affect `ready`, because a caller may repeat the call until that is true.
         misfits::recount(&mut section, table)?;

@@ -9,7 +9,7 @@ use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::shape::{self, Shape};
 use super::triggers::{self, Triggers};
 use super::validator::{Defaults, Measure};
-use super::vector_schema::{self, WrittenVector};
+use super::vector_schema;
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
 use crate::service::query::lookup::Lookup;
@@ -43,7 +43,7 @@ struct Definition {
     triggers: Triggers,
     ids: Option<String>,
     limits: WrittenLimits,
-    vector: Option<WrittenVector>,
+    vector: Option<Value>,
     // [`Declared`] reads these.
     #[serde(rename = "renamed")]
     _renamed: IgnoredAny,
@@ -218,10 +218,10 @@ impl Parser<'_> {
             let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
             table.references.insert(field, reference);
         }
-        if let Some(vector) = vector {
-            table.vector = Some(vector_schema::parse(&format!("{place}.vector"), vector, &table)?);
-        }
         add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
+        if let Some(vector) = vector {
+            table.vector = Some(vector_schema::parse(&format!("{place}.vector"), &vector, &table)?);
+        }
         Ok(table)
     }
 

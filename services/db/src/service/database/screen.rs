@@ -1,7 +1,9 @@
 //! The [checks](sdk::screen) that the ingress makes for `db`, because they need a request's JSON or its sender.
 
 use super::catalog;
+use super::declared::Declared;
 use super::policy::Policy;
+use super::schema::TableSchema;
 use crate::api::{inner::*, *};
 use crate::service::table::kind::{Kind, is_name};
 use crate::service::unparsed::bodies;
@@ -33,8 +35,8 @@ pub fn read_terms(view: &View, _: ReadTermsRequest) -> Result<Terms> {
     };
     let publishing = schema.tables.values().filter(|table| !table.topic.is_empty());
     let topics = publishing.map(|table| (table.name.clone(), table.topic.clone())).collect();
-    let embedding = schema.tables.values().filter(|table| table.embedded_field().is_some());
-    let embedded = embedding.map(|table| table.name.clone()).collect();
+    let embedding = |table: &TableSchema| Some((table.name.clone(), table.embedded_field()?.into()));
+    let embedded = schema.tables.values().filter_map(embedding).collect();
     Ok(Terms { edition: schema.source.edition.year(), topics, embedded })
 }
 
@@ -170,12 +172,15 @@ async fn check_topics(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
     Ok(())
 }
 
-/// Refuses a schema that begins to embed the texts of a table, unless its caller may pay for that.
+/// Refuses a schema that begins to embed a field, unless its caller may pay for that.
 async fn check_embedding(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
     let Err(refusal) = ingress.may_call(&Endpoint::of::<service_ai::EmbedRequest>()) else { return Ok(()) };
     let request: SetSchemaRequest = decode(body)?;
-    for (name, _) in request.tables.0.iter().filter(|(_, table)| !table["vector"]["from"].is_null()) {
-        if !terms(ingress, &request.database).await?.embedded.contains(&normalized(name)) {
+    for (name, table) in &request.tables.0 {
+        let Some(field) = table["vector"]["from"].as_str() else { continue };
+        let declared = Declared::parse(&format!("tables.{name}"), table)?;
+        let stored = terms(ingress, &request.database).await?.embedded;
+        if stored.get(&normalized(name)).is_none_or(|old| declared.current(old) != declared.current(field)) {
             let detail = format!("tables.{name}.vector.from: embedding texts needs the scope or grant ai:Embed");
             return Err(Error { detail, ..refusal });
         }

@@ -252,6 +252,8 @@ impl<'a> Transaction<'a> {
             let mut section = tx.section(&table.name);
             vector_records::follow(&mut section, table, position, old.as_ref(), &new)?;
             vector_records::apply(&mut section, position, vector)?;
+        } else if !write.unset.is_empty() {
+            vector_records::unset_undeclared(&mut tx.section(&table.name), position, &write.unset)?;
         }
         if is_converting {
             let written = Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration };

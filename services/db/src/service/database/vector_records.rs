@@ -11,6 +11,9 @@ use sdk::prelude::*;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
+/// Few models take a longer text, and one that refuses it is paid all the same.
+const EMBEDDED_BYTES_MAX: usize = 32 << 10;
+
 /// What a write does to a given vector.
 pub enum Change {
     Keep,
@@ -47,6 +50,14 @@ pub fn take(table: &TableSchema, old: Option<&Data>, unset: &[String], new: &mut
         // A value from before the declaration stays in its record, and blocks no update.
         Err(_) if old.and_then(|old| old.get(field)) == Some(value) => Ok(Change::Keep),
         Err(why) => Err(BAD_VECTOR.because(format!("{field}: {why}"))),
+    }
+}
+
+/// Deletes a vector that is no longer declared and has yet to move into its record, if a write unsets its field.
+pub fn unset_undeclared(tx: &mut Tx, position: i64, unset: &[String]) -> Result<()> {
+    match tx.get(&vector::STATE)? {
+        Some(state) if unset.contains(&state.field) => vector::forget(tx, position),
+        _ => Ok(()),
     }
 }
 
@@ -96,7 +107,10 @@ pub fn set_text(tx: &mut Tx, state: &mut State, position: i64, text: Option<&str
         return Ok(());
     }
     state.set_vector(tx, position, None)?;
-    let waiting = text.map(|_| Waiting { due: Some(tx.now()), ..Waiting::default() });
+    let waiting = text.map(|text| match text.len() {
+        0..=EMBEDDED_BYTES_MAX => Waiting { due: Some(tx.now()), ..Waiting::default() },
+        _ => Waiting { due: None, refusals: 1, problem: format!("the text has over {EMBEDDED_BYTES_MAX} bytes") },
+    });
     state.set_waiting(tx, position, waiting.as_ref())
 }
 

@@ -1,28 +1,34 @@
 //! The `vector` of a table's definition, and what a change of it does to the stored vectors.
 
+use super::alteration::indexed_names;
 use super::names;
 use super::schema::{Schema, Setter, TableSchema, is_required};
 use super::schema_syntax::{bad, top_level};
-use super::shape::TEXT;
+use super::shape::{LIST, TEXT};
 use crate::api::*;
 use crate::service::query;
 use crate::service::table::head::TableState;
 use crate::service::vector::{self, Declaration, STATE, State};
 use sdk::prelude::*;
+use serde_json::Value;
 
 const FORM: &str = "write { from = \"text\" }, or { field = \"embedding\", dimensions = 384 }";
 
 #[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields, expecting = "`vector` with `from`, or with `field` and `dimensions`")]
-pub struct WrittenVector {
+#[serde(default, deny_unknown_fields)]
+struct WrittenVector {
     from: Option<String>,
     field: Option<String>,
     dimensions: Option<i64>,
 }
 
 /// Parses the declaration of a table whose other parts have been parsed.
-pub fn parse(place: &str, written: WrittenVector, table: &TableSchema) -> Result<Declaration> {
-    let (name, dimensions) = match written {
+pub fn parse(place: &str, written: &Value, table: &TableSchema) -> Result<Declaration> {
+    // A struct can also be read from a list, in which the check of the scope for `from` would not find it.
+    if !written.is_object() {
+        return Err(bad(place, FORM));
+    }
+    let (name, dimensions) = match WrittenVector::deserialize(written).map_err(|why| bad(place, why))? {
         WrittenVector { from: Some(name), field: None, dimensions: None } => (name, None),
         WrittenVector { from: None, field: Some(name), dimensions: Some(dimensions) } => {
             let dimensions = usize::try_from(dimensions).ok().filter(|it| (1..=DIMENSIONS_MAX).contains(it));
@@ -42,7 +48,9 @@ pub fn parse(place: &str, written: WrittenVector, table: &TableSchema) -> Result
 /// Names a part of the definition that needs the field to be in the record.
 fn other_use(table: &TableSchema, field: &str) -> Option<&'static str> {
     let is_stamped = matches!(table.fields.get(field), Some(Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt));
+    let mut indexes = table.indexes.iter().map(|(name, _)| name).chain([&table.search]);
     let uses = [
+        (indexes.any(|index| indexed_names(index).iter().any(|name| name == field)), "be indexed"),
         (table.json_schema.as_ref().is_some_and(|schema| is_required(schema, field)), "be required"),
         (table.declared.backfill.contains_key(field), "have a default or a backfill"),
         (table.references.contains_key(field), "be a reference"),
@@ -71,14 +79,14 @@ pub fn problem(schema: &Schema, table: &TableSchema) -> Option<String> {
 }
 
 /// Brings the vectors of the table in this section in line with its definition, and returns a warning if there is one.
-pub fn align(tx: &mut Tx, table: &TableSchema, is_upgraded: bool) -> Result<Option<String>> {
+pub fn align(tx: &mut Tx, schema: &Schema, table: &TableSchema, is_upgraded: bool) -> Result<Option<String>> {
     let mut kept = tx.get(&STATE)?;
     if let Some(state) = &mut kept {
         state.field = table.declared.current(&state.field).into();
     }
     if let Some(mut state) = kept.take_if(|state| table.vector != Some(declaration_of(state))) {
         if !state.is_embedded && state.count > 0 && !table.declared.dropped.contains(&state.field) {
-            return keep_undeclared(tx, table, state).map(Some);
+            return keep_undeclared(tx, schema, table, state).map(Some);
         }
         state.clear(tx)?;
         tx.delete(&STATE)?;
@@ -87,7 +95,8 @@ pub fn align(tx: &mut Tx, table: &TableSchema, is_upgraded: bool) -> Result<Opti
     let new =
         State { field, is_embedded: dimensions.is_none(), dimensions: dimensions.unwrap_or(0), ..State::default() };
     let mut state = kept.unwrap_or(new);
-    if !state.is_declared || is_upgraded {
+    // Sending the schema again is the way to retry the texts that have been given up.
+    if !state.is_declared || is_upgraded || (state.refused > 0 && state.pass.is_none()) {
         state.is_declared = true;
         let records = TableState::load(tx)?.head.count;
         state.begin_pass(tx, records)?;
@@ -101,15 +110,25 @@ fn declaration_of(state: &State) -> Declaration {
     Declaration { field: state.field.clone(), dimensions: (!state.is_embedded).then_some(state.dimensions) }
 }
 
-/// Given vectors exist nowhere else, so only `dropped` deletes them. They stay for a rollback of the schema.
-fn keep_undeclared(tx: &mut Tx, table: &TableSchema, state: State) -> Result<String> {
+/// Given vectors exist nowhere else, so only `dropped` deletes them. If the definition admits the field, they move into
+/// their records, because the code of a release that is rolled back to may read them there.
+fn keep_undeclared(tx: &mut Tx, schema: &Schema, table: &TableSchema, mut state: State) -> Result<String> {
     let place = format!("tables.{}.vector", table.name);
     let stored = format!("{} holds {} vectors of {} dimensions", state.field, state.count, state.dimensions);
     if table.vector.is_some() {
-        let advice =
-            format!("List it in `renamed`, or delete them with dropped = [{:?}] and use another field", state.field);
-        return Err(bad(&place, format!("{stored}. {advice}")));
+        let advice = format!("List it in `renamed`, or delete them with dropped = [{:?}]", state.field);
+        return Err(bad(&place, format!("{stored}. {advice} and use another field")));
     }
-    tx.put(&STATE, &State { is_declared: false, pass: None, ..state })?;
-    Ok(format!("{place}: is not declared, but {stored}. They are kept until that field is in `dropped`"))
+    let is_admitted = names::look_up(schema, table, &top_level(&place, &state.field)?).types & LIST != 0;
+    state.is_declared = false;
+    state.pass = None;
+    state.refused = 0;
+    tx.delete_table(&vector::WAITING);
+    if is_admitted {
+        state.begin_pass(tx, state.count)?;
+    }
+    tx.put(&STATE, &state)?;
+    let fate =
+        if is_admitted { "They are moving into their records" } else { "They are kept until it is in `dropped`" };
+    Ok(format!("{place}: is not declared, but {stored}. {fate}"))
 }

@@ -6,10 +6,11 @@
 use super::vector_records;
 use super::{catalog, embedding};
 use crate::api::{inner::*, *};
-use crate::service::index::BUILD_PAUSE;
+use crate::service::index::{self, BUILD_PAUSE};
 use crate::service::record::stored::{self, RECORDS, Record, place};
 use crate::service::record::upgrades::{self, Upgrade};
-use crate::service::vector::{self, Pass, REFUSED, STATE, State, WAITING, Waiting, blocks};
+use crate::service::table::head::TableState;
+use crate::service::vector::{self, Pass, REFUSED, STATE, State, VECTORS, WAITING, Waiting, blocks};
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use service_support_common::test_limits::Limit;
@@ -53,6 +54,9 @@ fn continue_pass(tx: &mut Tx, state: &mut State) -> Result<Option<Duration>> {
     if !state.is_embedded && !upgrades::of(tx)?.iter().all(Upgrade::is_finished) {
         return Ok(Some(WAIT));
     }
+    if !state.is_declared {
+        return move_back(tx, state, after).map(|()| state.pass.as_ref().map(|_| BUILD_PAUSE));
+    }
     let records = stored::batch(tx, after, PASS_ROWS.get(), PASS_BYTES)?;
     let left = (left - records.len() as i64).max(1);
     state.pass = records.last().map(|last| Pass { after: last.created, left });
@@ -89,9 +93,32 @@ fn move_out(tx: &mut Tx, state: &mut State, mut record: Record) -> Result<()> {
     }
 }
 
+/// Moves the next vectors into their records. One that would make its record too large stays where it is.
+fn move_back(tx: &mut Tx, state: &mut State, after: i64) -> Result<()> {
+    let mut table = TableState::load(tx)?;
+    let mut bytes = 0;
+    state.pass = None;
+    for (position, _) in tx.scan(&VECTORS).after(&after).take(PASS_ROWS.get())? {
+        let old = stored::row_at(tx, position)?;
+        let mut data = stored::object(&old.json)?;
+        vector_records::add(tx, &state.field, position, &mut data)?;
+        let new = Record { json: stored::printed(&data), ..old.clone() };
+        if new.json.len() <= RECORD_BYTES_MAX {
+            table.own.replace(tx, Some(&old), &new)?;
+            state.set_vector(tx, position, None)?;
+        }
+        state.pass = Some(Pass { after: position, left: 0 });
+        bytes += new.json.len() + index::entries_bytes(&table.own.indexes, &new)?;
+        if bytes > PASS_BYTES {
+            break;
+        }
+    }
+    table.save(tx).map(drop)
+}
+
 /// Describes the vectors of the table in this section.
 pub fn status(rows: &impl Read) -> Result<Option<VectorStatus>> {
-    let Some(state) = rows.get(&STATE)? else { return Ok(None) };
+    let Some(state) = rows.get(&STATE)?.filter(|state| state.is_declared || state.count > 0) else { return Ok(None) };
     let refusal = match rows.scan_by(&WAITING, &REFUSED).first()? {
         Some((position, refused)) => format!("record {}: {}", stored::row_at(rows, position)?.id, refused.problem),
         None => String::new(),

@@ -71,26 +71,31 @@ async fn near_text(cx: &Cx, user: Option<&EndUser>, request: FindNearestRequest,
         let usage = Usage::one(format!("search {table}"), &admitted.limits, Some(Client::from(user)));
         rates::count::<Db>(cx, usage).await?;
     }
-    let embedded = call(cx, EmbedRequest::default().texts(vec![text])).await;
-    let embedded = embedded.map_err(|error| explained(error, user))?;
-    let vector = values::narrowed(embedded.vectors.first().map_or(&[], Vec::as_slice))
-        .map_err(|why| PROVIDER_FAILED.refuse(format!("the model's vector {why}")))?;
-    let request = request.vector(values::to_bytes(&vector)).model(embedded.model.clone());
+    let (vector, model) = embed(cx, text).await.map_err(|error| explained(error, user))?;
+    let request = request.vector(values::to_bytes(&vector)).model(model.clone());
     let found = call(cx, request.clone()).await?;
     if !found.has_other_model {
         return Ok(found);
     }
-    let change = StoreVectorsRequest::default().table(table).model(embedded.model).dimensions(vector.len() as i32);
+    let change = StoreVectorsRequest::default().table(table).model(model).dimensions(vector.len() as i32);
     // The caller's request id must not make a later change of the model look like a retry.
     call(&cx.under(&format!(" model {}", sdk::hex(&cx.node_context().random::<16>()))), change).await?;
     call(cx, request).await
+}
+
+/// Returns the vector of a text, and the model that has made it.
+async fn embed(cx: &Cx, text: String) -> Result<(Vec<f32>, String)> {
+    let embedded = call(cx, EmbedRequest::default().texts(vec![text])).await?;
+    let vector = values::narrowed(embedded.vectors.first().map_or(&[], Vec::as_slice))
+        .map_err(|why| PROVIDER_FAILED.refuse(format!("the model's vector {why}")))?;
+    Ok((vector, embedded.model))
 }
 
 /// End users learn nothing about the model's server or the account's allowance.
 fn explained(error: Error, user: Option<&EndUser>) -> Error {
     match user {
         _ if error.is(&TOO_LONG) => bad_near("the text is too long for the model"),
-        Some(_) => Error { detail: "near: texts cannot be searched at the moment".into(), ..error },
+        Some(_) => MODEL_UNAVAILABLE.because("near: texts cannot be searched at the moment"),
         None => Error { detail: format!("near: {}", error.detail), ..error },
     }
 }

@@ -75,7 +75,7 @@ pub struct Waiting {
     pub problem: String,
 }
 
-/// A pass over the records that existed before the declaration, or before a change of the model or of the fields.
+/// A pass over the records that existed before a change of the declaration, of the model or of the fields.
 #[derive(Serialize, Deserialize)]
 pub struct Pass {
     /// The position of the last record that it has handled.

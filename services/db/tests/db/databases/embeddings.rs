@@ -28,6 +28,7 @@ async fn embed(_: Cx, request: EmbedRequest) -> Result<EmbedResponse> {
         match &model.failure {
             Some(failure) => return Err(failure.clone()),
             None if has("long") => return Err(TOO_LONG.because("too long")),
+            None if has("costly") => return Err(ALLOWANCE_USED.refuse("too little is left")),
             None if has("crash") => return Err(PROVIDER_FAILED.refuse("status 500")),
             None => {}
         }
@@ -118,10 +119,23 @@ fn a_refused_text_blocks_no_other_and_is_not_sent_for_ever() {
     (0..100).for_each(|_| sandbox.advance(Duration::from_secs(3600)));
     let sent = requests().concat();
     assert_eq!(["crash", "long", "zero"].map(|text| sent.iter().filter(|it| *it == text).count()), [3, 0, 3]);
+    set_schema(&sandbox, json!({"tables": {"t": embedding()}})).unwrap();
+    pass_seconds(&sandbox, 2);
+    assert!(requests().concat().contains(&"long".into()));
 
     write(&sandbox, [update("t", "a", json!({"text": "y"})), delete("t", "b"), update("t", "c", json!({"text": ""}))]);
     pass_seconds(&sandbox, 2);
     assert_eq!((found(&sandbox, None, json!("x")), status(&sandbox).refused), ("da".into(), 0));
+}
+
+#[test]
+fn a_text_that_is_too_costly_blocks_no_other() {
+    let sandbox = with_model(embedding());
+    add(&sandbox, &[("a", "costly"), ("b", &"x".repeat(40_000)), ("c", "x")]);
+    pass_seconds(&sandbox, 5);
+    let status = status(&sandbox);
+    assert_eq!((status.count, status.waiting, status.refused), (1, 1, 1));
+    assert!(requests().concat().iter().all(|text| text.len() < 10));
 }
 
 #[test]
@@ -164,7 +178,7 @@ fn only_readers_search_by_text_and_within_their_limit() {
     assert!(requests().is_empty());
 
     MODEL.with_borrow_mut(|model| model.failure = Some(ALLOWANCE_USED.refuse("ai.tokens_per_day")));
-    assert!(!near(&sandbox, Some("ann"), json!({"near": "x"})).unwrap_err().detail.contains("tokens"));
+    refused(near(&sandbox, Some("ann"), json!({"near": "x"})), MODEL_UNAVAILABLE, "at the moment");
     MODEL.take();
     assert_eq!([1, 2].map(|_| found(&sandbox, Some("ann"), json!("x"))), ["a", "a"]);
     refused(near(&sandbox, Some("ann"), json!({"near": "x"})), LIMIT_REACHED, "3/h per user");

@@ -86,6 +86,8 @@ fn bad_vectors_searches_and_declarations_are_refused() {
         (json!({"vector": {"field": "v"}}), "dimensions = 384"),
         (json!({"vector": {"field": "v", "dimensions": 0}}), "from 1 to 4096"),
         (json!({"vector": {"from": "a.b"}}), "top-level"),
+        (json!({"vector": ["text"]}), "write { from"),
+        (json!({"vector": declared()["vector"], "indexes": [{"fields": ["items(v)"]}]}), "cannot be indexed"),
         (json!({"vector": declared()["vector"], "schema": {"required": ["v"]}}), "cannot be required"),
         (json!({"vector": declared()["vector"], "dropped": ["v"]}), "`dropped`"),
         (
@@ -118,7 +120,13 @@ fn only_dropped_deletes_given_vectors() {
 
     refused(set(json!({"vector": {"field": "v", "dimensions": 3}})), BAD_SCHEMA, "v holds 3 vectors of 2 dimensions");
     refused(set(json!({"vector": {"from": "text"}})), BAD_SCHEMA, "holds 3 vectors");
-    assert!(set(json!({})).unwrap().warnings[0].contains("They are kept"));
+    assert!(set(json!({"schema": {"additionalProperties": false}})).unwrap().warnings[0].contains("They are kept"));
+    pass_seconds(&sandbox, 3);
+    assert_eq!(status(&sandbox).count, 3);
+    assert!(set(json!({})).unwrap().warnings[0].contains("moving into their records"));
+    write(&sandbox, [json!({"op": "update", "table": "t", "id": "c", "unset": ["v", "other"]})]);
+    pass_seconds(&sandbox, 3);
+    assert_eq!(records(&sandbox, None, "t")[1..], [json!({"v": [0.0, 1.0], "id": "b"}), json!({"id": "c"})]);
     write(&sandbox, [delete("t", "c"), update("t", "a", json!({"v": [-1, 0]}))]);
     let renamed = json!({"vector": {"field": "w", "dimensions": 2}, "renamed": {"v": "w"}});
     set(renamed).unwrap();
