@@ -125,5 +125,5 @@ fn a_code_never_changes() {
     let vector: Vec<f32> = (0..100).map(|at| (at % 7) as f32 - 2.5).collect();
     let code = codes::encode(5, &vector, &[0.0; 128]);
     assert_eq!((code.len(), codes::position(&code)), (36, 5));
-    assert_eq!(sdk::hex(&code[20..]), "GOLDEN");
+    assert_eq!(sdk::hex(&code[20..]), "97eedc98eda69725abe44fe95896f69c");
 }

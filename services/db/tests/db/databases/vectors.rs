@@ -80,7 +80,7 @@ fn bad_vectors_searches_and_declarations_are_refused() {
     refused(near(&sandbox, None, json!({"near": [1, 0], "cursor": "00"})), BAD_CURSOR, "one page");
     refused(near(&with_tables(json!({"t": {}})), None, json!({"near": [1, 0]})), NO_SEARCH, "declare `vector`");
     let released = sandbox.ask::<SearchRequest>(json!({"table": "app/t"})).unwrap_err();
-    refused(near(&sandbox, None, json!({})), wire::error::reasons::BAD_BODY, &released.detail);
+    refused(near(&sandbox, None, json!({})), wire::error::reasons::BAD_FIELD, &released.detail);
 
     for (table, words) in [
         (json!({"vector": {"field": "v"}}), "dimensions = 384"),
