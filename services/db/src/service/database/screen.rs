@@ -1,7 +1,9 @@
 //! The [checks](sdk::screen) that the ingress makes for `db`, because they need a request's JSON or its sender.
 
 use super::catalog;
+use super::declared::Declared;
 use super::policy::Policy;
+use super::schema::TableSchema;
 use crate::api::{inner::*, *};
 use crate::service::table::kind::{Kind, is_name};
 use crate::service::unparsed::bodies;
@@ -33,7 +35,9 @@ pub fn read_terms(view: &View, _: ReadTermsRequest) -> Result<Terms> {
     };
     let publishing = schema.tables.values().filter(|table| !table.topic.is_empty());
     let topics = publishing.map(|table| (table.name.clone(), table.topic.clone())).collect();
-    Ok(Terms { edition: schema.source.edition.year(), topics })
+    let embedding = |table: &TableSchema| Some((table.name.clone(), table.embedded_field()?.into()));
+    let embedded = schema.tables.values().filter_map(embedding).collect();
+    Ok(Terms { edition: schema.source.edition.year(), topics, embedded })
 }
 
 async fn terms(ingress: &dyn Ingress, database: &str) -> Result<Terms> {
@@ -69,6 +73,7 @@ async fn is_exact(ingress: &dyn Ingress, endpoint: &Endpoint, request: &Value) -
 
 async fn admit(ingress: &dyn Ingress, sender: &Sender, endpoint: &Endpoint, body: &[u8]) -> Result<()> {
     if endpoint.name == SetSchemaRequest::ENDPOINT {
+        check_embedding(ingress, body).await?;
         return check_topics(ingress, body).await;
     }
     if !Policy::of(sender.edition).needs_declared_tables {
@@ -161,6 +166,22 @@ async fn check_topics(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
         let topic = table["topic"].as_str().unwrap_or_default();
         if !topic.is_empty() && stored.topics.get(&normalized(name)).is_none_or(|old| old != topic) {
             let detail = format!("tables.{name}.topic: a new topic needs the scope event:Publish");
+            return Err(Error { detail, ..refusal });
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a schema that begins to embed a field, unless its caller may pay for that.
+async fn check_embedding(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
+    let Err(refusal) = ingress.may_call(&Endpoint::of::<service_ai::EmbedRequest>()) else { return Ok(()) };
+    let request: SetSchemaRequest = decode(body)?;
+    for (name, table) in &request.tables.0 {
+        let Some(field) = table["vector"]["from"].as_str() else { continue };
+        let declared = Declared::parse(&format!("tables.{name}"), table)?;
+        let stored = terms(ingress, &request.database).await?.embedded;
+        if stored.get(&normalized(name)).is_none_or(|old| declared.current(old) != declared.current(field)) {
+            let detail = format!("tables.{name}.vector.from: embedding texts needs the scope or grant ai:Embed");
             return Err(Error { detail, ..refusal });
         }
     }
