@@ -1064,8 +1064,8 @@ example!(db_configuresearch_1, "db", "ConfigureSearch", r#"{"table":"users","fie
         .fields(vec!["name".into()])).await?;
 });
 
-example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[]}"#, |client| {
-    let reply = client.call(db::SearchRequest::default()
+example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[],"near":null}"#, |client| {
+    let reply = client.call(db::SearchV2Request::default()
         .table("users".into())
         .text("jan*".into())).await?;
 });
