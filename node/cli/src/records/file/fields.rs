@@ -92,6 +92,7 @@ impl Field {
 pub struct Fields {
     all: Vec<Field>,
     types: TableTypes,
+    has_schema: bool,
     /// The edition of the table's database.
     pub edition: Edition,
     /// Whether the rows are users instead of records.
@@ -117,6 +118,11 @@ impl Fields {
         // `db` resolves old names and ignores dropped fields, so a file from before such a change can be imported.
         let declared = Table::parse(table.clone());
         all.extend(declared.dropped.iter().map(|name| Field::new(name, None)));
+        let has_schema = all.len() > 1;
+        // A vector is stored beside its record, so the JSON Schema need not list it.
+        if let Some(name) = declared.vector_field().filter(|name| types.get(name).is_none()) {
+            all.push(Field { allows_null: true, ..Field::new(name, Some(Kind::List)) });
+        }
         for field in std::mem::take(&mut all) {
             // A column with an old spelling of the current name must match that name, which stays valid.
             let current = declared.current(&field.name);
@@ -127,7 +133,16 @@ impl Fields {
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
         let old_names = &declared.renamed;
         let names = old_names.keys().map(|old| declared.names(old).into_iter().map(String::from).collect());
-        Fields { all, types, edition: Edition::E2026, are_users: false, is_closed, renamed, names: names.collect() }
+        Fields {
+            all,
+            types,
+            edition: Edition::E2026,
+            are_users: false,
+            has_schema,
+            is_closed,
+            renamed,
+            names: names.collect(),
+        }
     }
 
     pub fn in_edition(self, edition: Edition) -> Fields {
@@ -145,7 +160,7 @@ impl Fields {
 
     /// Returns whether the table names a field besides `id`.
     pub fn has_schema(&self) -> bool {
-        self.all.len() > 1
+        self.has_schema
     }
 
     /// Returns the field name that `--map` gives to `column`. An empty name means that the column is not imported.

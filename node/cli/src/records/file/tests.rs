@@ -154,3 +154,13 @@ fn excluding_the_underscore_id_column_keeps_the_id_column() {
     let row = r#"{"_id":{"$oid":"65"},"id":"c1"}"#;
     assert_eq!(read("a.jsonl", row, &Value::Null, args), Ok(json!([{"id": "c1"}])));
 }
+
+#[test]
+fn a_closed_table_takes_its_vector() {
+    let mut closed = table();
+    closed["schema"]["additionalProperties"] = false.into();
+    closed["vector"] = json!({ "field": "v", "dimensions": 2 });
+    for (name, file) in [("a.csv", "id,v\na,\"[0.5,2]\"\n"), ("a.jsonl", r#"{"id":"a","v":[0.5,2]}"#)] {
+        assert_eq!(read(name, file, &closed, FileArgs::default()), Ok(json!([{ "id": "a", "v": [0.5, 2] }])));
+    }
+}

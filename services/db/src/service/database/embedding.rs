@@ -28,7 +28,7 @@ const PAUSE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs
 /// The waits before a refused text is sent again, because the refusal may have been a passing failure.
 const RETRIES: [Duration; 3] = [Duration::from_mins(1), Duration::from_mins(16), Duration::from_mins(256)];
 /// How long a text that is too large for what is left of a limit lets the others go first.
-const DEFERRAL: Duration = Duration::from_mins(5);
+const DEFERRAL: Duration = Duration::from_mins(2);
 /// How often the timer looks whether a running job has ended.
 const RUNNING_CHECK: Duration = Duration::from_secs(1);
 /// The same for a job that has not begun. It waits for as long as its account is suspended or full.
@@ -112,7 +112,9 @@ async fn embed_batch(cx: &Cx, table: &str, batch: Texts) -> Result<Option<Error>
     {
         return Ok(Some(failure));
     }
+    // The batch may be what has caused the pause, and a provider that limits it then refuses the single texts too.
     if batch.texts.len() > 1
+        && !batch.is_paused
         && let Ok(reply) = ask_model(cx, &batch.texts).await
     {
         return call(cx, results(table, &batch.texts, reply)).await.map(|_| None);
@@ -121,19 +123,19 @@ async fn embed_batch(cx: &Cx, table: &str, batch: Texts) -> Result<Option<Error>
         let request = match ask_model(cx, one).await {
             Ok(reply) => results(table, one, reply),
             Err(failure) if failure.code == 503 => return Ok(Some(failure)),
+            Err(failure) if failure.code == 429 => {
+                // What is left of an allowance or a rate limit may be enough for a shorter text.
+                let result = result_for(&one[0]).problem(shortened(&failure)).is_deferred(true);
+                let request = StoreVectorsRequest::default().table(table.into()).results(vec![result]);
+                return call(cx, request.pause(shortened(&failure))).await.map(|_| Some(failure));
+            }
             Err(refusal) => {
                 let is_too_long = refusal.is(&TOO_LONG);
                 if !is_too_long && let Some(failure) = probe(cx).await {
                     return Ok(Some(failure));
                 }
                 let result = result_for(&one[0]).problem(shortened(&refusal)).is_final(is_too_long);
-                let result = result.is_deferred(refusal.code == 429);
-                let request = StoreVectorsRequest::default().table(table.into()).results(vec![result]);
-                if refusal.code == 429 {
-                    // What is left of an allowance or a rate limit may be enough for a shorter text.
-                    return call(cx, request.pause(shortened(&refusal))).await.map(|_| Some(refusal));
-                }
-                request
+                StoreVectorsRequest::default().table(table.into()).results(vec![result])
             }
         };
         call(cx, request).await?;

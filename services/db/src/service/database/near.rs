@@ -74,9 +74,9 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
 
 fn failures(state: &State) -> impl Iterator<Item = String> {
     let paused = state.pause.as_ref().filter(|_| state.waiting > 0).map(|pause| {
-        format!("near: {} records wait for their vectors, because the model fails with {}", state.waiting, pause.why)
+        format!("near: embedding is paused with {} waiting, because the model fails with {}", state.waiting, pause.why)
     });
     let refused = (state.refused > 0)
-        .then(|| format!("near: {} records could not get a vector. DescribeDatabase shows why", state.refused));
+        .then(|| format!("near: records that could not get a vector: {}. DescribeDatabase shows why", state.refused));
     paused.into_iter().chain(refused)
 }

@@ -7,7 +7,7 @@ use super::vector_records;
 use super::{catalog, embedding};
 use crate::api::{inner::*, *};
 use crate::service::index::{self, BUILD_PAUSE};
-use crate::service::record::stored::{self, RECORDS, Record, place};
+use crate::service::record::stored::{self, Record};
 use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::vector::{self, Pass, REFUSED, STATE, State, VECTORS, WAITING, Waiting, blocks};
@@ -73,15 +73,17 @@ fn continue_pass(tx: &mut Tx, state: &mut State) -> Result<Option<Duration>> {
 }
 
 /// Moves a vector out of a record that was written before the declaration. A value that is no vector stays.
-fn move_out(tx: &mut Tx, state: &mut State, mut record: Record) -> Result<()> {
+fn move_out(tx: &mut Tx, state: &mut State, record: Record) -> Result<()> {
     let mut data = stored::object(&record.json)?;
     let Some(value) = data.shift_remove(&state.field) else { return Ok(()) };
     match vector_records::parse(&value, state.dimensions) {
         Ok(change) => {
-            record.json = stored::printed(&data);
+            let new = Record { json: stored::printed(&data), ..record.clone() };
             // If only the reserved field `$commons:integer` remains, the record would be printed as a number.
-            if record.json.starts_with('{') {
-                tx.put_at(&RECORDS, &place(record.created), &record)?;
+            if new.json.starts_with('{') {
+                let mut table = TableState::load(tx)?;
+                table.own.replace(tx, Some(&record), &new)?;
+                table.save(tx)?;
             }
             vector_records::store(tx, state, record.created, change)
         }

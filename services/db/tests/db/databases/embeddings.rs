@@ -2,7 +2,7 @@
 
 use super::vectors::{found, near, pass_seconds, status};
 use super::*;
-use sdk::provider::{ALLOWANCE_USED, PROVIDER_FAILED};
+use sdk::provider::{ALLOWANCE_USED, PROVIDER_FAILED, PROVIDER_LIMITED};
 use sdk::{Cx, Error, Service};
 use service_ai::{EmbedRequest, EmbedResponse, TOO_LONG};
 use service_support_guest::rates::LIMIT_REACHED;
@@ -13,6 +13,8 @@ use std::time::Duration;
 struct Model {
     is_second: bool,
     failure: Option<Error>,
+    /// Whether the next call is refused, as a node does after a provider's 429.
+    is_limited: bool,
     requests: Vec<Vec<String>>,
 }
 
@@ -25,10 +27,15 @@ async fn embed(_: Cx, request: EmbedRequest) -> Result<EmbedResponse> {
     MODEL.with_borrow_mut(|model| {
         model.requests.push(request.texts.clone());
         let has = |word: &str| request.texts.iter().any(|text| text == word);
+        let is_limited = std::mem::take(&mut model.is_limited);
         match &model.failure {
             Some(failure) => return Err(failure.clone()),
             None if has("long") => return Err(TOO_LONG.because("too long")),
-            None if has("costly") => return Err(ALLOWANCE_USED.refuse("too little is left")),
+            None if is_limited => return Err(PROVIDER_LIMITED.refuse("wait")),
+            None if has("costly") => {
+                model.is_limited = true;
+                return Err(PROVIDER_LIMITED.refuse("too many tokens"));
+            }
             None if has("crash") => return Err(PROVIDER_FAILED.refuse("status 500")),
             None => {}
         }
@@ -132,7 +139,7 @@ fn a_refused_text_blocks_no_other_and_is_not_sent_for_ever() {
 fn a_text_that_is_too_costly_blocks_no_other() {
     let sandbox = with_model(embedding());
     add(&sandbox, &[("a", "costly"), ("b", &"x".repeat(40_000)), ("c", "x")]);
-    pass_seconds(&sandbox, 5);
+    pass_seconds(&sandbox, 20);
     let status = status(&sandbox);
     assert_eq!((status.count, status.waiting, status.refused), (1, 1, 1));
     assert!(requests().concat().iter().all(|text| text.len() < 10));
