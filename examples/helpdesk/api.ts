@@ -5,7 +5,7 @@ const INSTRUCTIONS = "Answer the question briefly, using only the passages. If t
 /** Yields the passages that are nearest to the question, and then the model's answer piece by piece. */
 export const Ask: Handlers["Ask"] = async function* ({ question }, { asUser }) {
   // The read rule applies to `asUser`, so the model never sees a passage that the caller may not read.
-  const { records, scores } = await asUser.db.search({ table: "desk/passages", near: question, limit: 3 });
+  const { records, scores = [] } = await asUser.db.search({ table: "desk/passages", near: question, limit: 3 });
   const sources = records.map(({ title, text }, at) => ({ title, text, score: scores[at] }));
   yield { sources };
   if (sources.length === 0) return;
