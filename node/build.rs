@@ -1,5 +1,5 @@
-//! Records the commit for `commons version`. Also adds linker flags that make the release binary smaller and the development
-//! binary start faster, if this machine's linker and C library support them.
+//! Records the commit for `commons version`, and lists the pages of the manual. Also adds linker flags that make the
+//! release binary smaller and the development binary start faster, if this machine's linker and C library support them.
 
 #[path = "src/commit.rs"]
 mod commit;
@@ -22,6 +22,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for input in commit.inputs {
         println!("cargo::rerun-if-changed={}", input.display());
     }
+    let out = PathBuf::from(std::env::var("OUT_DIR")?);
+    println!("cargo::rerun-if-changed=../docs");
+    std::fs::write(out.join("manual.rs"), format!("&[\n{}]\n", list_pages("")?))?;
     let is_release = std::env::var("PROFILE")? == "release";
     println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if is_release && std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
@@ -33,7 +36,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     if std::env::var("HOST")? != std::env::var("TARGET")? || sets_linker {
         return Ok(());
     }
-    let (rustc, out) = (std::env::var("RUSTC")?, PathBuf::from(std::env::var("OUT_DIR")?));
+    let rustc = std::env::var("RUSTC")?;
     std::fs::write(out.join("probe.rs"), "fn main() {}")?;
     let works = |command: &mut Command| command.current_dir(&out).output().is_ok_and(|ended| ended.status.success());
     for flag in if is_release { RELEASE_FLAGS } else { DEVELOPMENT_FLAGS } {
@@ -44,4 +47,23 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     }
     Ok(())
+}
+
+/// Returns a Rust expression and a comma for each Markdown file below a folder of `docs/`, sorted by path. `folder` is
+/// empty or ends with a slash.
+fn list_pages(folder: &str) -> std::io::Result<String> {
+    let mut entries = std::fs::read_dir(Path::new("../docs").join(folder))?.collect::<Result<Vec<_>, _>>()?;
+    entries.sort_by_key(std::fs::DirEntry::file_name);
+    let mut list = String::new();
+    for entry in entries {
+        let path = format!("{folder}{}", entry.file_name().to_string_lossy());
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            list.push_str(&list_pages(&format!("{path}/"))?);
+        } else if kind.is_file() && path.ends_with(".md") {
+            let file = format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/../docs/\", {path:?})");
+            list.push_str(&format!("Page {{ path: {path:?}, source: include_str!({file}) }},\n"));
+        }
+    }
+    Ok(list)
 }

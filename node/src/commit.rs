@@ -4,8 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Git pathspecs of files that are not part of the binary. Editing them neither triggers a rebuild nor marks the build
-/// as dirty.
+/// Git pathspecs of files that do not affect the binary's code. Editing them does not mark the build as dirty.
 const NOT_SOURCES: [&str; 10] = [
     ":!benchmarks/",
     ":!docs/",

@@ -1,5 +1,6 @@
 //! The `commons` binary. All of its code is in the library, so that a user's own binary can use the same entry point.
 
+use node_server::manual::{self, Page};
 use std::ffi::{c_int, c_long};
 use std::process::ExitCode;
 
@@ -7,6 +8,9 @@ use std::process::ExitCode;
 /// the thread that applies the log frees them. See `benchmarks/README.md`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The pages of `docs/`, which `build.rs` lists. They are embedded here, so that editing one recompiles no large crate.
+static MANUAL: &[Page] = include!(concat!(env!("OUT_DIR"), "/manual.rs"));
 
 /// Makes mimalloc give freed memory back to the system at once, instead of after a second or more.
 #[allow(unsafe_code)]
@@ -22,5 +26,6 @@ fn stop_keeping_freed_memory() {
 
 fn main() -> ExitCode {
     node_server::start::allocator::register(stop_keeping_freed_memory);
+    manual::register(MANUAL);
     node::cli::main()
 }

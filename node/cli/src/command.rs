@@ -134,6 +134,13 @@ pub enum Command {
     Repair(Repair),
     /// Make a new cluster from one survivor after most nodes are lost
     Recover(Recover),
+    /// Print or search the manual
+    #[command(after_help = super::docs::EXAMPLES)]
+    Docs {
+        /// A page, or words to search for; without it, print the table of contents
+        #[arg(value_name = "TOPIC")]
+        words: Vec<String>,
+    },
     /// Save connection settings by name, and switch between them
     #[command(subcommand)]
     Context(super::context::Verb),

@@ -30,7 +30,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         ],
     ),
     ("For operators, to back up a cluster", &["backup", "restore", "resume"]),
-    ("For everyone", &["context", "completion", "version", "help"]),
+    ("For everyone", &["docs", "context", "completion", "version", "help"]),
 ];
 
 /// Returns the definition of the command line, with the grouped help.

@@ -21,6 +21,7 @@ mod data;
 mod data_files;
 mod describe;
 pub mod dev;
+mod docs;
 mod edition;
 mod env;
 mod exposure;
@@ -144,6 +145,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Resume { account } => on_runtime(backups::resume(&target, account, format)),
         Command::Repair(repair) => serve::repair(&repair.data),
         Command::Recover(asked) => recover::run(&asked),
+        Command::Docs { words } => docs::run(&words),
         Command::Context(verb) => context::run(verb, &target, format),
         Command::Completion { shell } => complete::script(&shell),
         Command::Version => {

@@ -28,6 +28,7 @@
 //! | [`status`], `disk` | the node's status report; the monitor of free disk space |
 //! | [`health`] | the measured state of links, replicas and messages |
 //! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
+//! | [`manual`] | the pages of the manual, if the binary has them |
 //! | `suggest` | the nearest name to one that is unknown |
 
 pub mod accounts;
@@ -47,6 +48,7 @@ pub mod hint;
 pub mod ingress;
 pub mod limiter;
 mod log_throttle;
+pub mod manual;
 pub mod recovery;
 mod released_text;
 pub mod replicas;

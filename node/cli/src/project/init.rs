@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::{clients, output};
 use clap::{Args, ValueEnum};
 use node_push::model::archive::Files;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use wire::Edition;
 
@@ -44,6 +44,8 @@ const SERVICE: &[(&str, &str)] = &[
     ("api.js", include_str!("template/service/api.js.txt")),
     ("tests/book.test.js", include_str!("template/service/book.test.js.txt")),
 ];
+/// Every template has this file.
+const README: (&str, &str) = ("README.md", include_str!("template/README.md.txt"));
 const ABOUT_EDITIONS: &str = "\
 # The edition selects safe defaults: a table with properties admits no other fields, times are compared as times,
 # and a call with a misspelt field is refused.
@@ -83,7 +85,11 @@ pub struct Init {
 
 pub fn run(asked: &Init) -> Result<()> {
     let path = asked.folder.canonicalize().unwrap_or(asked.folder.clone());
-    let files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template, asked.edition);
+    let mut files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template, asked.edition);
+    // A new repository often has a README already, which is no reason to refuse the folder.
+    if asked.folder.join(README.0).symlink_metadata().is_ok() {
+        files.remove(Path::new(README.0));
+    }
     if asked.template == Template::React {
         return write_react(asked, &files);
     }
@@ -122,7 +128,7 @@ pub fn files(folder: &str, template: Template, edition: Edition) -> Files {
         Template::React => REACT,
         Template::Service => SERVICE,
     };
-    files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
+    files.iter().chain([&README]).map(|(path, text)| (path.into(), fill(text).into())).collect()
 }
 
 /// Returns the paragraph of `commons.toml` that chooses the safest defaults of an edition.
@@ -140,7 +146,6 @@ mod tests {
     use crate::project::adapters::TOOLS;
     use node_push::model::file::File;
     use node_push::model::project::Project;
-    use std::path::Path;
 
     #[test]
     fn a_folder_of_any_name_gives_a_valid_project() {

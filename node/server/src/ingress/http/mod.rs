@@ -20,6 +20,7 @@
 //! | `GET /account.openapi.json` | no | OpenAPI 3.1 of the `account` endpoints |
 //! | `GET /packages.openapi.json` | yes | OpenAPI 3.1 of the account's installations |
 //! | `GET /client.js` | no | the JavaScript client, as one module |
+//! | `GET /docs/…`, `/llms.txt` | no | the pages of the manual, and their index |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
 //! | `/fn/ID/…` | no | the response of a function |
@@ -52,6 +53,7 @@ mod connection;
 mod connection_guard;
 mod console;
 mod cors;
+mod docs;
 mod encoding;
 mod explore;
 mod files;

@@ -2,8 +2,8 @@
 
 use super::admitted::Called;
 use super::{
-    call, client_module, console, explore, files, handshake, installed, keys, mcp, metrics, multiplex, openapi, origin,
-    outcome, reply, socket, tunnel,
+    call, client_module, console, docs, explore, files, handshake, installed, keys, mcp, metrics, multiplex, openapi,
+    origin, outcome, reply, socket, tunnel,
 };
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH};
 use axum::Router;
@@ -21,6 +21,10 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .route("/account.openapi.json", openapi::route(|_| openapi::account()))
         .route("/packages.openapi.json", get(installed::openapi))
         .route("/client.js", client_module::route())
+        .route("/llms.txt", get(docs::index))
+        .route("/docs", get(docs::contents))
+        .route("/docs/", get(docs::contents))
+        .route("/docs/{*page}", get(docs::page))
         .route("/publicapi/explore/{what}", any(explore::answer))
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
