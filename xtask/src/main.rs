@@ -37,7 +37,7 @@ const COMMANDS: &[Command] = &[
     ("new", "Create a service from a template", "service NAME", new::run),
     ("openapi", "Regenerate services/openapi.json, the client's examples and the services' pages", "", programs::openapi),
     ("clients", "Generate the TypeScript and Python clients", "[--out DIR] [--wheel-out DIR]", clients::run),
-    ("docs", "Generate the API reference as a static site and print its path", "[DIR]", docs::run),
+    ("docs", "Render the manual as a searchable site and print its path", "[DIR]", docs::run),
     ("tidy", "Check the project rules that the compiler does not", "", tidy::run),
     ("simulate", "Run deterministic cluster simulations", "[--release] [--world NAME] (--seeds N | --seed S [--trace])", programs::simulate),
     ("conformance", "Run the catalogue's public examples against a node", "[--release]", programs::conformance),

@@ -63,7 +63,7 @@ pub fn conda(name: &str, packages: &[&str], finish: impl FnOnce(&Path) -> Result
     }
 }
 
-/// Installs a cargo subcommand from conda-forge, or else from source, and returns the directory that holds it.
+/// Installs a cargo subcommand or another Rust program from conda-forge, or else from source, and returns the directory that holds it.
 pub fn cargo_subcommand(name: &str, version: &str) -> Result<PathBuf> {
     if let Some(prefix) = conda(name, &[&format!("{name}={version}")], |_| Ok(()))? {
         return Ok(prefix.join("bin"));

@@ -3,7 +3,7 @@
 use super::Finding;
 use super::workspace::{File, Workspace};
 
-pub fn resolve(workspace: &Workspace) -> Vec<Finding> {
+pub(super) fn resolve(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in workspace.markdown() {
         let mut in_code = false;
@@ -17,6 +17,21 @@ pub fn resolve(workspace: &Workspace) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// Returns the paths, from the root, of the files and directories that the page at `from` links to.
+pub fn linked_paths(from: &str, text: &str) -> Vec<String> {
+    let (mut paths, mut in_code) = (Vec::new(), false);
+    for line in text.lines() {
+        in_code ^= line.trim_start().starts_with("```");
+        for target in targets(line).into_iter().filter(|_| !in_code) {
+            let to = target.split([' ', '#']).next().unwrap_or_default();
+            if !to.is_empty() && !to.contains(':') {
+                paths.extend(join(from, to));
+            }
+        }
+    }
+    paths
 }
 
 fn exists(workspace: &Workspace, from: &File, target: &str) -> bool {

@@ -8,8 +8,9 @@ mod citations;
 mod cycles;
 mod error_text;
 mod gates;
+mod guides;
 mod layers;
-mod links;
+pub mod links;
 mod manifest;
 mod paths;
 mod scan;
@@ -59,6 +60,7 @@ const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     error_text::one_reader_per_crate,
     gates::one_per_feature,
     links::resolve,
+    guides::written_for_readers,
     citations::resolve,
 ];
 
