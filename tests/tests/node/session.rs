@@ -176,7 +176,7 @@ async fn the_start_command_allows_the_configured_origins() -> Result<()> {
 #[test]
 fn tab_completes_commands_services_endpoints_and_fields() -> Result<()> {
     for (typed, offered) in [
-        ("doc", "doctor"),
+        ("doct", "doctor"),
         ("call wall", "wallet"),
         ("describe wallet Cred", "Credit"),
         ("call wallet Credit --amo", "--amount"),

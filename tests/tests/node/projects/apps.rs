@@ -10,7 +10,10 @@ async fn a_push_gives_an_app_current_urls_and_a_token_of_its_own_account() -> Re
     let project = Project::new(&node, "staging").await?;
     project.write("commons.toml", SHOP)?;
     project.write("site/index.html", "<h1>Shop</h1>")?;
+    project.write("site/llms.txt", "the shop's own")?;
+    project.write("site/docs/apps.md", "the shop's own")?;
     project.done("push")?;
+    check_the_manual_hides_no_path_of_the_shop(&node).await?;
 
     // A push records the app's publishable token in a secret (`note` below). A token without the scope `account` can
     // push, unless the recorded token was copied from another account.
@@ -37,6 +40,22 @@ async fn a_push_gives_an_app_current_urls_and_a_token_of_its_own_account() -> Re
     let config = node.caller().get("/apps/shop/commons.json").await?.json()?;
     assert_eq!(config["nodes"], json!(["http://moved.localhost"]));
     node.check_no_panic()
+}
+
+async fn check_the_manual_hides_no_path_of_the_shop(node: &tests::Node) -> Result<()> {
+    let visitor = node.caller().visitor();
+    for path in ["/llms.txt", "/docs/apps.md"] {
+        let reply = visitor.send("GET", path, &[("Host", "shop.localhost")], b"").await?;
+        assert_eq!(reply.text(), "the shop's own");
+    }
+    assert_has(&visitor.get("/llms.txt").await?.text(), &["# Commons", "/docs/guides/files.md): "]);
+    assert_eq!(visitor.get("/docs/missing.md").await?.code, 404);
+    let page = visitor.get("/docs/guides/files.md").await?.text();
+    assert!(page.starts_with("# ") && !page.contains("<!-- test"), "{page}");
+    assert_eq!(tests::cli::commons(["docs", "guides/files"])?.out.trim_end(), page.trim_end());
+    assert_has(&tests::cli::commons(["docs"])?.out, &["getting-started.md"]);
+    assert_has(&tests::cli::commons(["docs", "files", "upload"])?.out, &["guides/files: "]);
+    Ok(())
 }
 
 const WHO: &str = "export default { async fetch(request) {
