@@ -15,7 +15,7 @@ mod released;
 mod scripts;
 mod shell;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use page::Page;
 use std::path::{Path, PathBuf};
 
@@ -32,9 +32,16 @@ async fn introduction_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs")?).await
 }
 
+/// The first stage has no script engine, so the page tells its reader to wait for the whole build before the endpoint.
 #[tokio::test]
 async fn getting_started_works_with_the_first_stage_of_the_build() -> Result<()> {
-    check_with(&tests::binary::example("first-stage")?, vec![root().join("docs/getting-started.md")]).await
+    let name = "docs/getting-started.md";
+    let text = std::fs::read_to_string(root().join(name))?;
+    let (beginning, _) = text.split_once("\n## Add an endpoint\n").context("the section on endpoints is missing")?;
+    let page = Page::parse(name, beginning)?;
+    let failures = reader::follow(&tests::binary::example("first-stage")?, name, &page).await?;
+    ensure!(failures.is_empty(), "the actual output differs from the manual:\n\n{}", failures.join("\n\n"));
+    Ok(())
 }
 
 #[tokio::test]
@@ -52,16 +59,18 @@ async fn operations_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs/operations")?).await
 }
 
-/// The guide's commands run the example program, so its Rust blocks are tested as long as they quote that program.
+/// Two pages run the example program, so their Rust blocks are tested as long as they quote that program.
 #[test]
 fn the_guide_to_workers_quotes_the_example_that_it_runs() -> Result<()> {
     let without_layout = |code: &str| code.split_whitespace().collect::<String>().replace(",}", "}");
     let program = without_layout(&std::fs::read_to_string(root().join("client/examples/counter.rs"))?);
-    let guide = std::fs::read_to_string(root().join("docs/guides/actor-workers.md"))?;
-    let blocks: Vec<&str> = guide.split("```").filter_map(|part| part.strip_prefix("rust\n")).collect();
-    ensure!(!blocks.is_empty(), "the guide has no Rust blocks");
-    for item in blocks.iter().flat_map(|block| block.split("\n\n")) {
-        ensure!(program.contains(&without_layout(item)), "counter.rs does not contain:\n{item}");
+    for name in ["docs/guides/actor-workers.md", "docs/first-cluster.md"] {
+        let guide = std::fs::read_to_string(root().join(name))?;
+        let blocks: Vec<&str> = guide.split("```").filter_map(|part| part.strip_prefix("rust\n")).collect();
+        ensure!(!blocks.is_empty(), "{name} has no Rust blocks");
+        for item in blocks.iter().flat_map(|block| block.split("\n\n")) {
+            ensure!(program.contains(&without_layout(item)), "{name}: counter.rs does not contain:\n{item}");
+        }
     }
     Ok(())
 }
