@@ -18,7 +18,7 @@ pub async fn field(client: &Client, table: &str) -> Result<Option<String>, Failu
         Ok(described) => {
             Ok(Table::parse(described["tables"][normalized(name)].clone()).vector_field().map(String::from))
         }
-        Err(error) if error.code == 403 => {
+        Err(error) if error.answer().is_some_and(|answer| answer.code == 403) => {
             output::remark("warning: if the table has vectors, exporting them needs the scope db:DescribeDatabase");
             Ok(None)
         }

@@ -6,7 +6,7 @@ use super::schema::{Schema, TableSchema};
 use super::schema_syntax::bad;
 use super::{defaults, deletion_rows, events, marks, migrations, names, review};
 use crate::api::*;
-use crate::service::index::{State, definition, postings};
+use crate::service::index::{State, indexed_names};
 use crate::service::query;
 use crate::service::record::field;
 use crate::service::record::upgrades::{self, UPGRADES, Upgrade};
@@ -65,12 +65,6 @@ fn listed_names(table: &TableSchema) -> BTreeSet<String> {
 fn defined_names(table: &TableSchema) -> BTreeSet<String> {
     let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());
     others.chain(table.vector.iter().map(|vector| &vector.field)).cloned().chain(listed_names(table)).collect()
-}
-
-/// Returns the top-level names in the name of an index.
-pub fn indexed_names(index: &str) -> Vec<String> {
-    let paths = if field::is_search(index) { postings::fields(index) } else { definition::paths(index) };
-    paths.iter().map(|path| field::split_first(path).0.into_owned()).collect()
 }
 
 /// The resolver makes the same check for rules and lookups.

@@ -1,11 +1,11 @@
 //! The `vector` of a table's definition, and what a change of it does to the stored vectors.
 
-use super::alteration::indexed_names;
 use super::names;
 use super::schema::{Schema, Setter, TableSchema, is_required};
 use super::schema_syntax::{bad, top_level};
 use super::shape::{LIST, TEXT};
 use crate::api::*;
+use crate::service::index::indexed_names;
 use crate::service::query;
 use crate::service::table::head::TableState;
 use crate::service::vector::{self, Declaration, STATE, State};

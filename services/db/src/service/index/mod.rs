@@ -67,6 +67,12 @@ pub enum State {
     Outdated(Vec<Vec<SortKey>>),
 }
 
+/// Returns the top-level names in the name of an index.
+pub fn indexed_names(index: &str) -> Vec<String> {
+    let paths = if field::is_search(index) { postings::fields(index) } else { definition::paths(index) };
+    paths.iter().map(|path| field::split_first(path).0.into_owned()).collect()
+}
+
 pub fn entry_of_id(id: &str) -> SortKey {
     entry_of_id_key(&SortKey::text(id))
 }
