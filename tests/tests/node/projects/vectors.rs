@@ -70,7 +70,7 @@ async fn declaring_embeddings_and_searching_by_text_need_scopes_that_may_spend_m
     assert_eq!(viewer.call("/v1/db/Search", &near(json!([0, 1]))).await?.done()?["records"][0]["id"], "a");
 
     let pictures = "[databases.desk.tables.pictures]\nvector = { field = 'v', dimensions = 2 }\n";
-    project.write("commons.toml", &format!("{FILE}{pictures}"))?;
+    project.write("commons.toml", format!("{FILE}{pictures}"))?;
     project.done("push")?;
     project.call("db.Create", json!({"table": "desk/pictures", "record": {"id": "a", "v": [0.5, 1.5]}})).await?;
     assert_has(&project.done("db export desk/pictures")?, &[r#""v":[0.5,1.5]"#]);

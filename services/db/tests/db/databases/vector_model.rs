@@ -5,6 +5,8 @@ use super::*;
 use service_db::internals::vector::{self, codes, values};
 use std::collections::BTreeMap;
 
+type Shape = fn(usize, f32) -> f32;
+
 struct Random(u64);
 
 impl Random {
@@ -14,7 +16,7 @@ impl Random {
     }
 
     /// Returns numbers that are about normally distributed, each changed by `shape` according to its dimension.
-    fn vector(&mut self, dimensions: usize, shape: fn(usize, f32) -> f32) -> Vec<f32> {
+    fn vector(&mut self, dimensions: usize, shape: Shape) -> Vec<f32> {
         (0..dimensions).map(|at| shape(at, (0..3).map(|_| self.below(2001) as f32 / 1000.0 - 1.0).sum())).collect()
     }
 }
@@ -92,7 +94,7 @@ fn a_page_is_full_current_and_visible_whatever_has_been_written() {
 
 #[test]
 fn bounds_hold_and_exclude_most_vectors_of_any_shape() {
-    let shapes: [(&str, usize, fn(usize, f32) -> f32); 5] = [
+    let shapes: [(&str, usize, Shape); 5] = [
         ("even", 384, |_, number| number),
         ("far from the origin", 100, |_, number| number + 5.0),
         ("never negative", 100, |_, number| number.max(0.0)),
