@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     println!("cargo::rerun-if-changed=../docs");
-    std::fs::write(out.join("manual.rs"), format!("&[\n{}]\n", list_pages("")?))?;
+    std::fs::write(out.join("manual.rs"), format!("&[\n{}{}]\n", list_pages("")?, list_clients()))?;
     let is_release = std::env::var("PROFILE")? == "release";
     println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if is_release && std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
@@ -61,9 +61,18 @@ fn list_pages(folder: &str) -> std::io::Result<String> {
         if kind.is_dir() {
             list.push_str(&list_pages(&format!("{path}/"))?);
         } else if kind.is_file() && path.ends_with(".md") {
-            let file = format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/../docs/\", {path:?})");
-            list.push_str(&format!("Page {{ path: {path:?}, source: include_str!({file}) }},\n"));
+            list.push_str(&page("docs/", &path));
         }
     }
     Ok(list)
+}
+
+/// Lists the manuals of the clients, which lie beside their code.
+fn list_clients() -> String {
+    ["go", "python", "typescript"].map(|language| page("", &format!("client/{language}/README.md"))).concat()
+}
+
+fn page(folder: &str, path: &str) -> String {
+    let file = format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/../{folder}\", {path:?})");
+    format!("Page {{ path: {path:?}, source: include_str!({file}) }},\n")
 }

@@ -14,10 +14,11 @@ use std::sync::Arc;
 use wire::Error;
 
 /// The folder and heading of each section of the index. In this format, `Optional` marks what a reader may skip.
-const SECTIONS: [(&str, &str); 6] = [
+const SECTIONS: [(&str, &str); 7] = [
     ("", "Basics"),
     ("guides", "Guides"),
     ("reference", "Reference"),
+    ("client", "Clients"),
     ("operations", "Operations"),
     ("services", "Services"),
     ("internals", "Optional"),

@@ -226,5 +226,5 @@ fn store_result(tx: &mut Tx, state: &mut State, result: Embedded) -> Result<()> 
         return state.set_waiting(tx, position, Some(&Waiting { due: Some(tx.now().plus(DEFERRAL)), ..earlier }));
     }
     let due = RETRIES.get(earlier.refusals as usize).filter(|_| !is_final).map(|wait| tx.now().plus(*wait));
-    state.set_waiting(tx, position, Some(&Waiting { due, refusals: earlier.refusals + 1, problem }))
+    state.set_waiting(tx, position, Some(&Waiting { due, refusals: earlier.refusals.saturating_add(1), problem }))
 }

@@ -109,7 +109,10 @@ pub fn set_text(tx: &mut Tx, state: &mut State, position: i64, text: Option<&str
     state.set_vector(tx, position, None)?;
     let waiting = text.map(|text| match text.len() {
         0..=EMBEDDED_BYTES_MAX => Waiting { due: Some(tx.now()), ..Waiting::default() },
-        _ => Waiting { due: None, refusals: 1, problem: format!("the text has over {EMBEDDED_BYTES_MAX} bytes") },
+        _ => {
+            let problem = format!("the text has over {EMBEDDED_BYTES_MAX} bytes");
+            Waiting { due: None, refusals: Waiting::NEVER_SENT, problem }
+        }
     });
     state.set_waiting(tx, position, waiting.as_ref())
 }

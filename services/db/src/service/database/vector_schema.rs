@@ -8,11 +8,13 @@ use crate::api::*;
 use crate::service::index::indexed_names;
 use crate::service::query;
 use crate::service::table::head::TableState;
-use crate::service::vector::{self, Declaration, STATE, State};
+use crate::service::vector::{self, Declaration, REFUSED, STATE, State, WAITING, Waiting};
 use sdk::prelude::*;
 use serde_json::Value;
 
 const FORM: &str = "write { from = \"text\" }, or { field = \"embedding\", dimensions = 384 }";
+/// One schema retries this many texts of a table, those with the fewest refusals first.
+const RETRIED_MAX: usize = 500;
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -95,8 +97,10 @@ pub fn align(tx: &mut Tx, schema: &Schema, table: &TableSchema, is_upgraded: boo
     let new =
         State { field, is_embedded: dimensions.is_none(), dimensions: dimensions.unwrap_or(0), ..State::default() };
     let mut state = kept.unwrap_or(new);
-    // Sending the schema again is the way to retry the texts that have been given up.
-    if !state.is_declared || is_upgraded || (state.refused > 0 && state.pass.is_none()) {
+    if state.is_embedded {
+        retry_refused(tx, &mut state)?;
+    }
+    if !state.is_declared || is_upgraded {
         state.is_declared = true;
         let records = TableState::load(tx)?.head.count;
         state.begin_pass(tx, records)?;
@@ -104,6 +108,17 @@ pub fn align(tx: &mut Tx, schema: &Schema, table: &TableSchema, is_upgraded: boo
     // The work has stopped if an earlier schema left the table out.
     vector::wake(tx)?;
     tx.put(&STATE, &state).map(|()| None)
+}
+
+/// Gives refused texts one more attempt, because the operator may have changed the model since they were given up.
+fn retry_refused(tx: &mut Tx, state: &mut State) -> Result<()> {
+    for (position, refused) in tx.scan_by(&WAITING, &REFUSED).before(&Waiting::NEVER_SENT).take(RETRIED_MAX)? {
+        if refused.due.is_none() {
+            let due = Some(tx.now());
+            state.set_waiting(tx, position, Some(&Waiting { due, ..refused }))?;
+        }
+    }
+    Ok(())
 }
 
 fn declaration_of(state: &State) -> Declaration {
@@ -123,7 +138,7 @@ fn keep_undeclared(tx: &mut Tx, schema: &Schema, table: &TableSchema, mut state:
     state.is_declared = false;
     state.pass = None;
     state.refused = 0;
-    tx.delete_table(&vector::WAITING);
+    tx.delete_table(&WAITING);
     if is_admitted {
         state.begin_pass(tx, state.count)?;
     }

@@ -10,6 +10,7 @@ use crate::service::vector::values;
 use sdk::EndUser;
 use sdk::prelude::*;
 use sdk::provider::PROVIDER_FAILED;
+use sdk::trace::{self, Subject};
 use serde_json::Value;
 use service_ai::{EmbedRequest, TOO_LONG};
 use service_support_common::inner::call;
@@ -50,7 +51,7 @@ pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchV2Request) -> Re
         _ => return Err(bad_near("must be a text or a list of numbers")),
     };
     let Nearest { records, versions, scores, warnings, waiting, examined, .. } = found;
-    sdk::trace::note_rows(examined.unsigned_abs());
+    trace::note_rows(examined.unsigned_abs());
     Ok(SearchPageV2 { total: records.len() as i32, records, versions, cursor, warnings, scores, waiting })
 }
 
@@ -71,7 +72,7 @@ async fn near_text(cx: &Cx, user: Option<&EndUser>, request: FindNearestRequest,
         let usage = Usage::one(format!("search {table}"), &admitted.limits, Some(Client::from(user)));
         rates::count::<Db>(cx, usage).await?;
     }
-    let (vector, model) = embed(cx, text).await.map_err(|error| explained(error, user))?;
+    let (vector, model) = embed(cx, text).await.map_err(|error| explained(cx, error, user))?;
     let request = request.vector(values::to_bytes(&vector)).model(model.clone());
     let found = call(cx, request.clone()).await?;
     if !found.has_other_model {
@@ -91,11 +92,17 @@ async fn embed(cx: &Cx, text: String) -> Result<(Vec<f32>, String)> {
     Ok((vector, embedded.model))
 }
 
-/// End users learn nothing about the model's server or the account's allowance.
-fn explained(error: Error, user: Option<&EndUser>) -> Error {
+/// End users learn nothing about the model's server or the account's allowance. The request log gets the cause.
+fn explained(cx: &Cx, error: Error, user: Option<&EndUser>) -> Error {
     match user {
         _ if error.is(&TOO_LONG) => bad_near("the text is too long for the model"),
-        Some(_) => MODEL_UNAVAILABLE.because("near: texts cannot be searched at the moment"),
+        Some(_) => {
+            let shown = MODEL_UNAVAILABLE.because("near: texts cannot be searched at the moment");
+            let subject = Subject { service: "db", target: "embedding", ..Subject::default() };
+            let line = format!("hidden from the user: {}: {}", error.reason, error.detail);
+            cx.span(trace::current(), subject).end(Err(&shown), &[("error".into(), line)]);
+            shown
+        }
         None => Error { detail: format!("near: {}", error.detail), ..error },
     }
 }

@@ -93,6 +93,9 @@ pub struct Pause {
 }
 
 impl Waiting {
+    /// The `refusals` of a text that is too long to be sent at all.
+    pub const NEVER_SENT: u32 = u32::MAX;
+
     pub fn is_refused(&self) -> bool {
         self.refusals > 0
     }
