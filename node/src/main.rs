@@ -5,7 +5,7 @@ use std::ffi::{c_int, c_long};
 use std::process::ExitCode;
 
 /// This allocator suits memory that is freed on another thread: a listener's thread allocates a command's bytes, and
-/// the thread that applies the log frees them. See `benchmarks/README.md`.
+/// the thread that applies the log frees them.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -3,7 +3,14 @@
 use super::Finding;
 use super::workspace::Workspace;
 
-const GUIDES: [&str; 4] = ["docs/guides/", "docs/getting-started.md", "docs/functions.md", "docs/apps.md"];
+const GUIDES: [&str; 6] = [
+    "docs/guides/",
+    "docs/getting-started.md",
+    "docs/first-cluster.md",
+    "docs/functions.md",
+    "docs/javascript.md",
+    "docs/apps.md",
+];
 
 /// Checks the lines that a reader sees. Hidden test set-up may do anything.
 pub fn written_for_readers(workspace: &Workspace) -> Vec<Finding> {
