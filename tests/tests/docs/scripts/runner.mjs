@@ -2,7 +2,7 @@
 // block's status file when the block has finished, and exits at the first error that nothing catches.
 
 import dns from "node:dns";
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { register } from "node:module";
 import { createInterface } from "node:readline";
 import { setImmediate } from "node:timers/promises";
@@ -48,8 +48,10 @@ function shareVariables(code, evaluate) {
 async function run({ source, status, edits, env }) {
   process.chdir(env.PWD);
   process.env = env;
-  const code = readFileSync(source, "utf8");
-  appendFileSync(source, "export const __evaluate = (__code, __value) => eval(__code);\n");
+  // Writing the client's npm package takes seconds, so a page may name the node's copy of the client in its place.
+  const client = env.CLIENT_MODULE ?? "commons-client";
+  const code = readFileSync(source, "utf8").replaceAll('from "commons-client"', `from "${client}"`);
+  writeFileSync(source, `${code}export const __evaluate = (__code, __value) => eval(__code);\n`);
   // The block appears to be a file in the shell's directory, so that it imports the files that the page has saved there.
   const block = await import(`${pathToFileURL("block.mjs")}?${new URLSearchParams({ source, edits: String(edits) })}`);
   shareVariables(code, block.__evaluate);
