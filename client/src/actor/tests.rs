@@ -141,7 +141,8 @@ async fn a_message_returns_its_state_result_and_effects() {
     assert_eq!(run(Value::Null, 0, &[("step", Value::Null)]).await, expected);
 }
 
-#[tokio::test]
+// Printing the backtrace of the panic can take longer than a turn may, so the clock stands still.
+#[tokio::test(start_paused = true)]
 async fn a_failed_message_or_a_watch_request_changes_no_state_and_has_no_effects() {
     for (message, error) in [
         (step("refuse"), json!([409, "no"])),

@@ -12,7 +12,8 @@ use std::mem::take;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::task::Poll;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 // A turn leaves its remaining messages to the next turn once it has reached one of these limits.
 const TURN_EFFECTS: usize = 256;
