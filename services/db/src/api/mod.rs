@@ -202,6 +202,11 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         [Grantable, Destroys, Overwrites]
         Command Import(ImportRequest) -> ImportResponse, key(of_database, "database");
         internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
+        internal Query FindNearest(FindNearestRequest) -> Nearest, key(of_table, "the step's table");
+        internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
+        internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
+        internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
+        internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
     }
 
     since(Format::V6) {
@@ -224,14 +229,6 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         extends(BatchRequest) Handler BatchV2(BatchV2Request) -> BatchV2Response;
         extends(TransactRequest)
         Command TransactV2(TransactV2Request) -> TransactV2Response, key(of_database, "database");
-    }
-
-    since(Format::V7) {
-        internal Query FindNearest(FindNearestRequest) -> Nearest, key(of_table, "the step's table");
-        internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
-        internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
-        internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
-        internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
     }
 }
 

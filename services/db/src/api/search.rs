@@ -78,7 +78,7 @@ const ANY_WORDS: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
 const NEAR: Bound = Bound::bytes(0, 128 << 10);
 
 api_types! {
-    /// Find the records that contain all the given words, or that are nearest in meaning, the best match first.
+    /// Find records by their words or by their meaning, the best match first.
     pub struct SearchV2Request {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]

@@ -191,7 +191,12 @@ pub fn of_tables(service: Service) -> Service {
         )
         .example(
             "Find records by the start of a word",
-            SearchV2Request::default().table(table()).text("jan*".into()),
+            SearchRequest::default().table(table()).text("jan*".into()),
+            SearchResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
+        )
+        .example(
+            "Find the records that have a word and meet a condition",
+            SearchV2Request::default().table(table()).text("jane".into()).query("age > 40".into()),
             SearchV2Response::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
         )
         .example(
