@@ -1064,10 +1064,17 @@ example!(db_configuresearch_1, "db", "ConfigureSearch", r#"{"table":"users","fie
         .fields(vec!["name".into()])).await?;
 });
 
-example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[],"near":null}"#, |client| {
-    let reply = client.call(db::SearchV2Request::default()
+example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[]}"#, |client| {
+    let reply = client.call(db::SearchRequest::default()
         .table("users".into())
         .text("jan*".into())).await?;
+});
+
+example!(db_search_2, "db", "Search", r#"{"table":"users","text":"jane","query":"age > 40","params":{},"limit":0,"cursor":"","fields":[],"near":null}"#, |client| {
+    let reply = client.call(db::SearchV2Request::default()
+        .table("users".into())
+        .text("jane".into())
+        .query("age > 40".into())).await?;
 });
 
 example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 40","params":{},"orderBy":"age desc","order":"","limit":20,"offset":0,"cursor":"","fields":[],"expand":[],"id":""}"#, |client| {

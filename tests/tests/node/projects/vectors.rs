@@ -73,6 +73,8 @@ async fn declaring_embeddings_and_searching_by_text_need_scopes_that_may_spend_m
     project.write("commons.toml", format!("{FILE}{pictures}"))?;
     project.done("push")?;
     project.call("db.Create", json!({"table": "desk/pictures", "record": {"id": "a", "v": [0.5, 1.5]}})).await?;
-    assert_has(&project.done("db export desk/pictures")?, &[r#""v":[0.5,1.5]"#]);
+    let file = project.with_folder("pictures.jsonl");
+    file.done("db export desk/pictures")?;
+    assert_has(&std::fs::read_to_string(&file.folder)?, &[r#""v":[0.5,1.5]"#]);
     node.check_no_panic()
 }
