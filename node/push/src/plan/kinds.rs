@@ -174,6 +174,7 @@ fn page_token(planner: &Planner, app: &mut Code, entry: &mut Entry) -> Result<()
     if !is_active || memo.scopes != app.publishable {
         if let Some(old) = memo.token_id.typed().filter(|_| is_active) {
             entry.warnings.push(format!("open pages still use the old token. Later, run `commons token revoke {old}`"));
+            entry.warnings.push("once users reload the page, they must sign in again".into());
         }
         *memo = Memo::default();
         if let Err(why) = active.map_err(|why| why.detail()).and(planner.checker.check_scopes(&app.publishable)) {

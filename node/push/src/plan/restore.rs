@@ -97,6 +97,10 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
     if saved.is_current(entry.live.as_ref()) {
         return Ok(());
     }
+    if entry.has_workers() {
+        entry.warnings.push("workers run this class, so it stays as it is. Roll back the workers yourself".into());
+        return Ok(());
+    }
     let note = saved.note.clone().unwrap_or(Note { is_only_found: true, ..Note::default() });
     match &mut spec {
         Spec::Database(database) => {

@@ -80,5 +80,13 @@ async fn workers_keep_a_class_until_its_script_changes() -> Result<()> {
     assert_has(&(pushed.out + &pushed.err), &["workers run this class", r#""worker" -> "js""#]);
     assert_eq!(runtime().await?, "js");
     worker.abort();
+
+    // A rollback does not bring an earlier script back once workers have taken the class.
+    install(&host, "a-one", &[("counter.js", &script(-5))], &[])?;
+    let worker = tokio::spawn(inside.serve::<Counter>().into_future());
+    wait::until("the second worker", Duration::from_secs(60), has_class).await?;
+    host.done("rollback")?;
+    assert_eq!(runtime().await?, "worker");
+    worker.abort();
     node.check_no_panic()
 }
