@@ -15,6 +15,9 @@ const RELEASE_FLAGS: &[&str] = &["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"]
 /// command. The release binary keeps its randomised address.
 const DEVELOPMENT_FLAGS: &[&str] = &["-no-pie"];
 
+/// Makes a static RocksDB call `node/cli/src/crc32c.rs` for its checksums. Every linker for Linux has this option.
+const FAST_CRC_FLAG: &str = "-Wl,--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm";
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=build.rs");
     let commit = commit::find(Path::new("..")).unwrap_or_default();
@@ -29,6 +32,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if is_release && std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
         println!("cargo::warning=this build links the development copy of RocksDB; ship `cargo xtask build` instead");
+    }
+    if std::env::var("CARGO_CFG_TARGET_OS")? == "linux" && std::env::var("CARGO_CFG_TARGET_ARCH")? == "x86_64" {
+        println!("cargo::rustc-link-arg-bins={FAST_CRC_FLAG}");
     }
     // The test link below proves nothing when cross-compiling, or when the Rust flags select another linker.
     let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS")?;

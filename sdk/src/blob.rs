@@ -6,8 +6,8 @@
 
 use crate::runtime::broken_row;
 use crate::{Bytes, Read, Reason, Result, Service, Table, TableKey, Time, Tx};
+use ring::digest::SHA256;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The size of every piece but the last, which may be smaller. Each command of an upload writes one piece, which bounds
@@ -232,7 +232,11 @@ impl Tx<'_> {
 
 /// Extends a [`Blob::digest`] by one part. The digest of empty content is all zeros.
 pub fn digest(before: [u8; 32], part: &[u8]) -> [u8; 32] {
-    Sha256::new().chain_update(before).chain_update(Sha256::digest(part)).finalize().into()
+    // On a processor without SHA instructions, ring is more than twice as fast as the crate sha2.
+    let mut chain = ring::digest::Context::new(&SHA256);
+    chain.update(&before);
+    chain.update(ring::digest::digest(&SHA256, part).as_ref());
+    chain.finish().as_ref().try_into().expect("a SHA-256 digest has 32 bytes")
 }
 
 /// Reads from offset `at` to the end of its piece. The result is empty past the end, and a damaged piece is a 500
@@ -253,7 +257,9 @@ pub fn read<K: TableKey + Clone + 'static>(
     if xxh3_64(&piece.content.0) != piece.sum {
         return Err(broken("a piece is damaged"));
     }
-    Ok(piece.content.0.get(from..).map(<[u8]>::to_vec).unwrap_or_default())
+    let Bytes(mut content) = piece.content;
+    content.drain(..from.min(content.len()));
+    Ok(content)
 }
 
 /// Reads a whole blob. Use it only for content that is known to be small.

@@ -23,6 +23,11 @@ pub type Task = Box<dyn FnOnce(Cx) -> BoxFuture<'static, ()> + Send>;
 pub trait Caller: Send + Sync {
     /// Calls an endpoint with the account and deadline of the current call.
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>>;
+    /// See [`Cx::read_immutable`]. By default it is an ordinary call.
+    #[doc(hidden)]
+    fn read_immutable(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'_, Result<Bytes>> {
+        self.call(endpoint, body)
+    }
     /// See [`Cx::links`].
     fn links(&self) -> Links;
     /// See [`Cx::compute`]. By default the work runs at once on the current thread.
@@ -135,6 +140,14 @@ impl Cx {
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response> {
         let body = wire::endpoint::encode(&request);
         decode_reply(self.call_encoded(endpoint::<R>(), body).await)
+    }
+
+    /// Runs a query that has only one possible reply, such as a piece of a given version of a file. A replica that is
+    /// behind may answer it, but only a linearizable read can make it fail (P4).
+    #[doc(hidden)]
+    pub async fn read_immutable<R: Request<Kind = kind::Query>>(&self, request: R) -> Result<R::Response> {
+        let body = wire::endpoint::encode(&request)?;
+        decode_reply(self.caller.read_immutable(endpoint::<R>(), body.into()).await)
     }
 
     pub(crate) async fn call_as<R: Request>(&self, endpoint: Endpoint, request: R) -> Result<R::Response> {

@@ -122,7 +122,8 @@ impl<'de> Deserialize<'de> for Bytes {
                 .map(Bytes)
                 .map_err(|e| de::Error::custom(format!("not base64: {e}")));
         }
-        d.deserialize_byte_buf(Binary)
+        // Asking for a buffer instead would make the codec fill it with zeros first.
+        d.deserialize_bytes(Binary)
     }
 }
 

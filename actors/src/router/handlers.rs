@@ -199,7 +199,7 @@ impl HandlerCaller {
         id.map_or(RequestId::None, RequestId::from)
     }
 
-    /// Stale reads are never allowed, because the handler's own reply could not be marked as stale.
+    /// The call does not allow a stale read, because the handler's own reply could not be marked as stale.
     fn new_call(&self, endpoint: Endpoint, body: Bytes, request_id: RequestId, timeout: Duration) -> Call {
         let account = account_for(&self.account, &endpoint);
         let deadline = self.deadline.min(monotonic_now() + timeout);
@@ -290,6 +290,18 @@ impl Caller for HandlerCaller {
             let answer = router.dispatch(call, key, turns).await;
             trusted.clear();
             single_reply(answer?)
+        })
+    }
+
+    fn read_immutable(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'_, Result<Bytes, Error>> {
+        let call = self.new_call(endpoint.clone(), body.clone(), RequestId::None, CALL_TIME_MAX);
+        Box::pin(async move {
+            let key = self.router.parts.services.check_limits(&call).map_err(|error| error.at(&endpoint.id()))?;
+            match self.router.dispatch(Call { stale_ok: true, ..call }, key, None).await {
+                Ok(answer) => single_reply(answer),
+                // The fallback uses no request id either, so that later calls keep theirs (P12).
+                Err(_) => self.with_id(RequestId::None).call(endpoint, body).await,
+            }
         })
     }
 

@@ -17,6 +17,8 @@ mod complete;
 mod connect;
 mod context;
 mod context_file;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod crc32c;
 mod data;
 mod data_files;
 mod describe;

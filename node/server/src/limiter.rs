@@ -23,7 +23,8 @@ pub struct Bounds {
     pub bytes: usize,
     pub streams: usize,
     pub sockets: usize,
-    /// The limit on concurrent uploads. Each upload holds two pieces of its file in memory.
+    /// The limit on concurrent uploads. Each upload holds two pieces of its file in memory, and counts further ones
+    /// in `bytes`.
     pub uploads: usize,
 }
 
@@ -89,6 +90,13 @@ impl AdmissionLimiter {
     /// Returns a permit that counts only bytes, for a request that is still arriving and is not a call yet.
     pub fn arriving(self: &Arc<AdmissionLimiter>) -> Permit {
         Permit { limiter: self.clone(), counted: None, bytes: 0 }
+    }
+
+    /// Returns a permit for `bytes` that work could do without, if less than half of the byte limit is in use.
+    pub(crate) fn spare(self: &Arc<AdmissionLimiter>, bytes: usize) -> Option<Permit> {
+        let mut permit = self.arriving();
+        let has_room = self.bytes.load(Ordering::Relaxed) + bytes <= self.bounds.bytes / 2;
+        (has_room && permit.grow(bytes).is_ok()).then_some(permit)
     }
 }
 

@@ -22,8 +22,9 @@ const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT";
 
-/// Replaces RocksDB's CRC-32C source file on x86-64, to use the processor's CRC instruction where it exists.
-const CRC32C: &str = include_str!("crc32c.cc");
+/// This source is compiled alone. The linker replaces its function (`node/cli/src/crc32c.rs`), which it can do only for
+/// callers in other object files.
+const CRC32C: &str = "util/crc32c.cc";
 
 pub struct Plan {
     /// The directory of the librocksdb-sys crate. Source paths are relative to it.
@@ -45,15 +46,12 @@ impl Plan {
     pub fn units(&self) -> Result<Vec<String>> {
         let list = self.sources.join("rocksdb_lib_sources.txt");
         let list = fs::read_to_string(&list).with_context(|| format!("cannot read {}", list.display()))?;
-        let mut units = vec![String::new(); UNITS];
+        let mut units = vec![String::new(); UNITS + 1];
         // Use the crate's pregenerated build_version.cc, because RocksDB's own is only a template.
         let sources = list.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "util/build_version.cc");
         for (at, source) in sources.enumerate() {
-            if cfg!(target_arch = "x86_64") && source == "util/crc32c.cc" {
-                units[at % UNITS] += CRC32C;
-            } else {
-                units[at % UNITS] += &format!("#include \"rocksdb/{source}\"\n");
-            }
+            let unit = if source == CRC32C { UNITS } else { at % UNITS };
+            units[unit] += &format!("#include \"rocksdb/{source}\"\n");
         }
         units[UNITS - 1] += "#include \"build_version.cc\"\n";
         Ok(units)
@@ -72,7 +70,7 @@ impl Plan {
     }
 }
 
-/// A directory name that changes with the crate's version, the flags, the compiler and our own source.
+/// A directory name that changes with the crate's version, the flags, the compiler and the grouping of sources.
 pub fn key(crate_version: &str, profile: Profile) -> String {
     let compiler = Command::new(compiler()).arg("--version").output().map(|out| out.stdout).unwrap_or_default();
     let compiler = String::from_utf8_lossy(&compiler);
@@ -132,7 +130,7 @@ mod tests {
         let all = plan.units().unwrap().concat();
         assert!(names.iter().all(|name| all.matches(&format!("\"rocksdb/{name}\"")).count() == 1));
         assert_eq!(all.matches("build_version.cc").count(), 1);
-        assert_eq!(all.contains(CRC32C), cfg!(target_arch = "x86_64"));
+        assert!(plan.units().unwrap().contains(&"#include \"rocksdb/util/crc32c.cc\"\n".to_string()));
     }
 
     #[test]

@@ -206,18 +206,20 @@ async fn reserve_download(cx: &Cx, length: u64) -> Result<Reservation> {
     WorkMemory::of(cx).wait_for(cx, WAIT, Kind::Download, length.min(PIECES_HELD_MAX * blob::PIECE_BYTES as u64)).await
 }
 
-/// Streams pieces of one version. If the file changes meanwhile, the stream ends with an error.
+/// Streams pieces of one version. The first read confirms that version, and the nearest replica serves the others. If
+/// the file changes meanwhile, the stream ends with an error.
 pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadResponse>) -> Result<()> {
     let DownloadRequest { project, path, from, length, mut if_version } = req;
     let (mut at, mut left) = (from, if length == 0 { i64::MAX } else { length });
-    let mut memory = None;
+    let (mut memory, mut is_confirmed) = (None, false);
     loop {
         let request = PieceRequest { project: project.clone(), path: path.clone(), at, if_version };
-        let PieceResponse { mut piece } =
-            cx.call(request).await.map_err(|error| Error { id: String::new(), ..error })?;
+        let reply = if is_confirmed { cx.read_immutable(request).await } else { cx.call(request).await };
+        let PieceResponse { mut piece } = reply.map_err(|error| Error { id: String::new(), ..error })?;
         let rest = left.min(piece.size.saturating_sub(at));
         // A single piece is like any other reply. A longer download waits without its piece, and reads it again.
         if memory.is_none() && rest > blob::PIECE_BYTES as i64 {
+            is_confirmed = if_version == piece.version;
             drop(piece);
             memory = Some(reserve_download(&cx, rest.unsigned_abs()).await?);
             continue;
@@ -225,6 +227,7 @@ pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadRespon
         piece.content.0.truncate(usize::try_from(left).unwrap_or(usize::MAX));
         let read = piece.content.0.len() as i64;
         (at, left, if_version) = (at + read, left - read, piece.version);
+        is_confirmed = true;
         let is_last = left == 0 || at >= piece.size;
         // An empty piece is sent too, because it carries the file's size and version.
         if out.send(piece).await.is_err() || is_last {

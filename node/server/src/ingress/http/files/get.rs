@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
 use bytes::Bytes;
-use service_file::{CHANGED, DownloadRequest, DownloadResponse};
+use service_file::{CHANGED, DownloadRequest, DownloadResponse, FILE_BYTES_MAX};
 use std::io;
 use std::time::Instant;
 use tokio::sync::mpsc;
@@ -33,13 +33,17 @@ pub(super) async fn get(ingress: &IngressState, target: &FileTarget, parts: &Par
 
 /// Returns the file's current version.
 pub(super) async fn version(ingress: &IngressState, target: &FileTarget) -> Result<i64, Error> {
-    Ok(open(ingress, target, (0, 1), 0).await?.0.version)
+    Ok(describe(ingress, target).await?.version)
+}
+
+/// Returns the file's size and version. The offset is past the end of every file, so no piece is read.
+async fn describe(ingress: &IngressState, target: &FileTarget) -> Result<DownloadResponse, Error> {
+    wire::endpoint::decode(&open(ingress, target, (FILE_BYTES_MAX, 1), 0).await?.0)
 }
 
 async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
-    // Reading one byte gives the file's length and version.
-    let (metadata, _) = open(ingress, target, (0, 1), 0).await?;
+    let metadata = describe(ingress, target).await?;
     let etag = tag(metadata.version);
     let conditions = Conditions::of(&parts.headers);
     if !conditions.if_match_holds(metadata.version) {
@@ -103,21 +107,22 @@ async fn content(
     Ok(response)
 }
 
-/// Starts a download, and returns its first piece and the stream of the remaining ones.
+/// Starts a download, and returns its first item and the stream of the remaining ones.
 async fn open(
     ingress: &IngressState,
     target: &FileTarget,
     (from, length): (u64, u64),
     if_version: i64,
-) -> Result<(DownloadResponse, Items), Error> {
+) -> Result<(Bytes, Items), Error> {
     let (project, path) = (target.project.clone(), target.path.clone());
     let request = DownloadRequest { project, path, from: from as i64, length: length as i64, if_version };
-    let (resolved, answered) = target.enter(ingress, &request, RequestId::None, Instant::now() + PART_TIMEOUT).await?;
+    let (body, deadline) = (wire::endpoint::encode(&request)?.into(), Instant::now() + PART_TIMEOUT);
+    let (resolved, answered) = target.enter::<DownloadRequest>(ingress, body, RequestId::None, deadline).await?;
     let IngressResponse::Items(mut items) = answered else {
         return Err(reasons::BAD_BODY.refuse("expected a stream, but got a single reply").at(&resolved.id));
     };
     match items.recv().await {
-        Some(first) => Ok((wire::endpoint::decode(&first.map_err(|error| error.at(&resolved.id))?)?, items)),
+        Some(first) => Ok((first.map_err(|error| error.at(&resolved.id))?, items)),
         None => Err(reasons::STORAGE
             .refuse("the download ended before the first piece of the file arrived")
             .at(&resolved.id)),
@@ -126,19 +131,25 @@ async fn open(
 
 /// Passes the pieces to hyper. This runs as a separate task, because hyper stops polling the body while it cannot send,
 /// so the body itself could not time out a reader that has stalled.
-async fn forward_pieces(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
+async fn forward_pieces(first: Bytes, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
     let mut piece = Some(Ok(first));
     while let Some(chunk) = piece {
-        let chunk = chunk.map(|piece: DownloadResponse| piece.content.0.into()).map_err(io::Error::other);
+        let chunk = chunk.map_err(io::Error::other).and_then(|item| content_of(&item));
         if !matches!(tokio::time::timeout(STALL_TIMEOUT, out.send(chunk)).await, Ok(Ok(()))) {
             return;
         }
         piece = tokio::select! {
             biased;
             () = out.closed() => return,
-            item = items.recv() => item.map(|item| item.and_then(|item| wire::endpoint::decode(&item))),
+            item = items.recv() => item,
         };
     }
+}
+
+/// Returns the content of an encoded [`DownloadResponse`], without copying it.
+fn content_of(item: &Bytes) -> io::Result<Bytes> {
+    let (_size, _version, content): (i64, i64, &[u8]) = wire::codec::decode_borrowed(item).map_err(io::Error::other)?;
+    Ok(item.slice_ref(content))
 }
 
 type BodyState = (mpsc::Receiver<io::Result<Bytes>>, u64);

@@ -8,10 +8,12 @@
 
 mod conditions;
 pub mod get;
+pub mod pieces;
 pub mod put;
 pub mod range;
 #[cfg(test)]
 mod tests;
+pub mod window;
 
 use super::call::{self, PathParam, invalid_path};
 use super::{admitted, headers, origin, reply};
@@ -22,6 +24,7 @@ use crate::request::IngressRequest;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
+use bytes::Bytes;
 use conditions::Conditions;
 use service_file::{CHANGED, DeleteRequest};
 use std::sync::Arc;
@@ -143,9 +146,18 @@ impl FileTarget {
         request: &R,
         id: RequestId,
     ) -> Result<R::Response, Error> {
+        self.call_encoded::<R>(ingress, wire::endpoint::encode(request)?.into(), id).await
+    }
+
+    async fn call_encoded<R: wire::Request>(
+        &self,
+        ingress: &IngressState,
+        body: Bytes,
+        id: RequestId,
+    ) -> Result<R::Response, Error> {
         let deadline = Instant::now() + PART_TIMEOUT;
         loop {
-            match self.enter(ingress, request, id.clone(), deadline).await {
+            match self.enter::<R>(ingress, body.clone(), id.clone(), deadline).await {
                 Ok((_, IngressResponse::Reply(reply) | IngressResponse::Stale(reply))) => {
                     return wire::endpoint::decode(&reply);
                 }
@@ -163,12 +175,11 @@ impl FileTarget {
     async fn enter<R: wire::Request>(
         &self,
         ingress: &IngressState,
-        request: &R,
+        body: Bytes,
         request_id: RequestId,
         deadline: Instant,
     ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
         let resolved = ingress.catalogue.find_any_version(R::SERVICE, R::ENDPOINT)?.clone();
-        let body = wire::endpoint::encode(request)?.into();
         let (caller, trace) = (self.caller.clone(), self.trace);
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         let answered = admitted::run(ingress, &resolved, ingress_request).await?;

@@ -1,34 +1,28 @@
 //! Uploads a file in pieces, so that it is never in memory as a whole. A compressed body is stored decompressed.
 
+use super::pieces::Pieces;
+use super::window::{self, Destination};
 use super::{Conditions, FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
-use crate::ingress::http::encoding::Decoder;
+use crate::ingress::IngressState;
 use crate::ingress::http::reply;
-use crate::ingress::{IngressState, TOO_SLOW};
 use crate::limiter::Counted;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header, request::Parts};
 use axum::response::Response;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use http_body_util::BodyExt;
-use sdk::blob::{self, PIECE_BYTES, WRONG_PLACE};
+use sdk::blob::WRONG_PLACE;
 use service_file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Request};
 
-/// A client that sends nothing for this long is considered gone.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// How long the rest of a rejected body is read. Closing the connection on a client that is still sending would make it
 /// lose the response.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// How many compressed bytes are decompressed in one step. The next constant limits the output of a step. Deflate
-/// expands data at most 1,032 times, so memory stays bounded whatever the body holds.
-const COMPRESSED_STEP_BYTES: usize = 1 << 10;
-const DECOMPRESSED_STEP_BYTES_MAX: usize = 4 << 20;
 
 /// An upload in progress.
 struct Upload {
@@ -37,12 +31,13 @@ struct Upload {
     name: String,
     /// Whether the caller chose the name, and so can resume the upload.
     is_named: bool,
+    /// The offset at which the body begins.
     at: i64,
     /// The [`UploadResponse::digest`] of the content before `at`.
     digest: String,
     conditions: Conditions,
     /// Whether the service may have stored pieces, which must be discarded if the upload ends now.
-    is_begun: bool,
+    is_begun: AtomicBool,
 }
 
 pub(super) async fn put(
@@ -88,7 +83,8 @@ async fn receive_file(
     };
     let conditions = Conditions::of(&parts.headers);
     let (ingress, digest) = (ingress.clone(), String::new());
-    let mut upload = Upload { ingress, target, name, is_named, at, digest, conditions, is_begun: false };
+    let mut upload =
+        Upload { ingress, target, name, is_named, at, digest, conditions, is_begun: AtomicBool::new(false) };
     let mut pieces = Pieces::of(body, parts, length).map_err(|error| error.at("file.upload"))?;
     let progress =
         if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
@@ -104,7 +100,7 @@ async fn receive_file(
     }
     *is_reading = true;
     let stored = match progress.version {
-        0 => upload.store_pieces(&mut pieces).await?,
+        0 => upload.store_pieces(&mut pieces).await.map_err(|error| error.at("file.upload"))?,
         // This is a retry after a lost response. The same content is not stored again.
         _ if at == 0 && pieces.digest().await? == progress.digest => progress,
         _ if at == 0 => {
@@ -115,101 +111,6 @@ async fn receive_file(
     };
     let resolved = upload.ingress.catalogue.find(UploadRequest::SERVICE, UploadRequest::ENDPOINT)?;
     Ok(reply::json(StatusCode::OK, &resolved.shown(&wire::endpoint::encode(&stored)?)?))
-}
-
-/// A reader that splits a body into pieces.
-pub struct Pieces<'a> {
-    body: &'a mut Body,
-    /// Unpacks a body that has a `Content-Encoding`, until the body ends.
-    decoder: Option<Decoder>,
-    /// What has arrived and is not unpacked yet.
-    compressed: Bytes,
-    buffer: BytesMut,
-    arrived: i64,
-    /// The value of `Content-Length`.
-    length: Option<i64>,
-    has_ended: bool,
-}
-
-impl Pieces<'_> {
-    pub fn of<'a>(body: &'a mut Body, parts: &Parts, length: Option<i64>) -> Result<Pieces<'a>, Error> {
-        let is_compressed = parts.headers.contains_key(header::CONTENT_ENCODING);
-        let decoder = is_compressed.then(|| Decoder::of(&parts.headers, DECOMPRESSED_STEP_BYTES_MAX)).transpose()?;
-        Ok(Pieces {
-            body,
-            decoder,
-            compressed: Bytes::new(),
-            buffer: BytesMut::new(),
-            arrived: 0,
-            length,
-            has_ended: false,
-        })
-    }
-
-    /// Returns the next piece and whether it is the last. Only the last piece may be short or empty.
-    pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
-        loop {
-            if self.buffer.len() > PIECE_BYTES {
-                return Ok((self.buffer.split_to(PIECE_BYTES).to_vec(), false));
-            }
-            if self.has_ended {
-                return Ok((self.buffer.split().to_vec(), true));
-            }
-            match &mut self.decoder {
-                Some(decoder) if !self.compressed.is_empty() => {
-                    decoder.push(&self.compressed.split_to(self.compressed.len().min(COMPRESSED_STEP_BYTES)))?;
-                    self.buffer.extend_from_slice(&decoder.take());
-                }
-                _ => self.receive().await?,
-            }
-        }
-    }
-
-    /// Waits for the next frame of the body.
-    async fn receive(&mut self) -> Result<(), Error> {
-        let frame = tokio::time::timeout(IDLE_TIMEOUT, self.body.frame()).await;
-        let frame = frame.map_err(|_| {
-            let detail = format!("no data arrived for {} s: resume the upload", IDLE_TIMEOUT.as_secs());
-            TOO_SLOW.refuse(detail).at("file.upload")
-        })?;
-        let Some(frame) = frame else { return self.end() };
-        let frame = frame.map_err(|error| bad(&format!("the body was interrupted: {error}")))?;
-        // Trailers are ignored.
-        if let Ok(data) = frame.into_data() {
-            self.arrived += data.len() as i64;
-            match self.decoder {
-                Some(_) => self.compressed = data,
-                None => self.buffer.extend_from_slice(&data),
-            }
-        }
-        Ok(())
-    }
-
-    fn end(&mut self) -> Result<(), Error> {
-        // An HTTP/2 request that the client cancels looks like a complete request, so check the length.
-        if self.length.is_some_and(|length| length != self.arrived) {
-            return Err(bad(&format!("the body ended after {} bytes, short of its Content-Length", self.arrived)));
-        }
-        if let Some(decoder) = self.decoder.take() {
-            self.buffer.extend_from_slice(&decoder.finish()?);
-        }
-        self.has_ended = true;
-        Ok(())
-    }
-
-    /// Reads all pieces and returns their digest, computed as the service does.
-    async fn digest(&mut self) -> Result<String, Error> {
-        let mut digest = [0; 32];
-        loop {
-            let (piece, is_last) = self.next().await?;
-            if !piece.is_empty() {
-                digest = blob::digest(digest, &piece);
-            }
-            if is_last {
-                return Ok(sdk::hex(&digest));
-            }
-        }
-    }
 }
 
 /// Rejects the headers of a `PUT` that are not supported.
@@ -227,28 +128,19 @@ fn check(parts: &Parts) -> Result<(), Error> {
 
 impl Upload {
     async fn store_pieces(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
-        loop {
-            let (content, last) = pieces.next().await.map_err(|error| error.at("file.upload"))?;
-            let sent = content.len() as i64;
-            let if_version = if last { self.conditions.if_version(&self.ingress, &self.target).await } else { Ok(0) };
-            let if_version = if_version.map_err(|error| error.at("file.upload"))?;
-            let request = UploadRequest { content: wire::Bytes(content), last, if_version, ..self.request() };
-            // Resending a stored piece changes nothing, so only the last piece needs a request id. With that id, a
-            // retry that follows the same content does not complete the upload a second time. The id is derived from
-            // the upload's name, and contains spaces so that it cannot collide with an id that a caller chose.
-            let id = match last {
-                true => RequestId::Caller(format!("{} {} {} {if_version}", self.name, self.at, self.digest)),
-                false => RequestId::None,
-            };
-            self.is_begun = true;
-            let stored = self.send(request, id).await?;
-            self.is_begun = !last;
-            if last {
-                return Ok(stored);
-            }
-            self.at += sent;
-            self.digest = stored.digest;
-        }
+        let last = window::store_all_but_last(&self.ingress.gate, pieces, self.at, &*self).await?;
+        let if_version = self.conditions.if_version(&self.ingress, &self.target).await?;
+        // Resending a stored piece changes nothing, so only the last piece needs a request id. With that id, a retry
+        // that follows the same content does not complete the upload a second time. The id is derived from the upload's
+        // name, and contains spaces so that it cannot collide with an id that a caller chose.
+        let digest = last.previous.as_ref().map_or(&self.digest, |previous| &previous.digest);
+        let id = RequestId::Caller(format!("{} {} {digest} {if_version}", self.name, last.at));
+        let content = wire::Bytes(last.content);
+        let request = UploadRequest { at: last.at, content, last: true, if_version, ..self.request() };
+        *self.is_begun.get_mut() = true;
+        let stored = self.send(request, id).await?;
+        *self.is_begun.get_mut() = false;
+        Ok(stored)
     }
 
     fn request(&self) -> UploadRequest {
@@ -262,10 +154,27 @@ impl Upload {
     }
 }
 
+impl Destination for Upload {
+    type Reply = UploadResponse;
+
+    fn encode(&self, at: i64, content: Vec<u8>) -> Result<Bytes, Error> {
+        Ok(wire::endpoint::encode(&UploadRequest { at, content: wire::Bytes(content), ..self.request() })?.into())
+    }
+
+    async fn store(&self, request: Bytes) -> Result<UploadResponse, Error> {
+        self.is_begun.store(true, Ordering::Relaxed);
+        self.target.call_encoded::<UploadRequest>(&self.ingress, request, RequestId::None).await
+    }
+
+    fn received(reply: &UploadResponse) -> i64 {
+        reply.received
+    }
+}
+
 impl Drop for Upload {
     /// Discards an unfinished upload that has no name, because it cannot be resumed.
     fn drop(&mut self) {
-        if self.is_named || !self.is_begun {
+        if self.is_named || !*self.is_begun.get_mut() {
             return;
         }
         let (ingress, target) = (self.ingress.clone(), self.target.clone());

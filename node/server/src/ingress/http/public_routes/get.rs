@@ -8,9 +8,7 @@ use crate::ingress::http::reply;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
 use axum::response::Response;
 use sdk::public::Served;
-use service_support_memory::Pool;
 use std::time::Duration;
-use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
 const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
@@ -18,9 +16,9 @@ const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
 /// as nginx give up after a minute.
 const TIMEOUT: Duration = Duration::from_secs(55);
 
-pub async fn get(mut route_call: RouteCall, parts: &Parts, pool: &Pool) -> Result<Response, Error> {
+pub async fn get(mut route_call: RouteCall, parts: &Parts, memory: &content::Memory) -> Result<Response, Error> {
     // Do not retry, because the request may have side effects, such as counting a visit or using up a limited link.
-    let served = route_call.call_within(TIMEOUT, RequestId::None).await?;
+    let served = route_call.call_once(TIMEOUT).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
@@ -48,7 +46,7 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, pool: &Pool) -> Resul
     response.headers_mut().insert(header::CONTENT_LENGTH, (span.end - span.start).into());
     if !route_call.visit.is_head {
         route_call.visit.etag.clone_from(&served.etag);
-        *response.body_mut() = content::body(route_call, served, span, pool).await?;
+        *response.body_mut() = content::body(route_call, served, span, memory).await?;
     }
     Ok(response)
 }

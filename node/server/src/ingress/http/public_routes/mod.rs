@@ -19,6 +19,7 @@ use actors::lookup::LookupMap;
 use axum::body::{Body, HttpBody};
 use axum::http::{HeaderValue, Method, header, request::Parts};
 use axum::response::Response;
+use bytes::Bytes;
 use futures::FutureExt;
 use sdk::Service;
 use sdk::fetch::{Host, Url};
@@ -32,7 +33,7 @@ use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Error, Source};
+use wire::{Error, Kind, Source};
 
 /// The size of the pool of routes that are served without a node's.
 const OWN_MEMORY_BYTES: u64 = 1 << 30;
@@ -44,7 +45,7 @@ pub struct Routes {
     /// The public URL's host, if that is a name.
     domain: Option<String>,
     /// The memory for content that waits for its reader.
-    memory: Pool,
+    memory: content::Memory,
     guests: Vec<Arc<guests::GuestRoute>>,
     settings: Arc<Settings>,
     https: Option<Https>,
@@ -77,6 +78,13 @@ struct RouteCall {
     visit: PublicRequest,
 }
 
+/// Which rows a route's query may read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reading {
+    Linearizable,
+    Stale,
+}
+
 impl Routes {
     pub fn new(services: &[Service], site: Site, settings: Arc<Settings>) -> Routes {
         let mut by_name = LookupMap::default();
@@ -92,15 +100,15 @@ impl Routes {
             by_name,
             site,
             domain,
-            memory: Pool::new(OWN_MEMORY_BYTES),
+            memory: content::Memory::new(Pool::new(OWN_MEMORY_BYTES)),
             guests: guests::routes(services),
             settings,
             https: None,
         }
     }
 
-    pub(crate) fn with_memory(self, memory: Pool) -> Routes {
-        Routes { memory, ..self }
+    pub(crate) fn with_memory(self, pool: Pool) -> Routes {
+        Routes { memory: content::Memory::new(pool), ..self }
     }
 
     /// Adds the custom domains of apps, and the challenges and redirects that go with certificates.
@@ -225,33 +233,50 @@ async fn answer(
 }
 
 impl RouteCall {
-    /// Calls the route's endpoint once, as the account that created the link.
-    async fn call_once(&self, request_id: RequestId) -> Result<Served, Error> {
-        self.call_within(DEADLINE_DEFAULT, request_id).await
+    /// Encodes the request for the route's endpoint.
+    fn request(&self) -> Result<Bytes, Error> {
+        Ok((self.found.routed.request)(&self.visit)?.into())
     }
 
-    async fn call_within(&self, time: Duration, request_id: RequestId) -> Result<Served, Error> {
-        let caller = self.ingress.access.visitor(&self.account).await.map_err(redact_for_visitors)?;
-        let body = (self.found.routed.request)(&self.visit)?.into();
-        // Anonymous visitors cannot ask for tracing.
-        let (deadline, trace) = (Instant::now() + time, Trace::default());
-        let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        match admitted::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
-            IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
-            IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a public route's endpoint must not stream")),
-        }
+    async fn call_once(&self, time: Duration) -> Result<Served, Error> {
+        self.attempt(self.request()?, RequestId::None, time, Reading::Linearizable).await
     }
 
     /// Retries temporary errors of the cluster, so that a transfer outlasts an election.
-    async fn call_with_retries(&self, request_id: RequestId) -> Result<Served, Error> {
+    async fn call_with_retries(&self, request: Bytes, request_id: RequestId) -> Result<Served, Error> {
         let deadline = Instant::now() + files::PART_TIMEOUT;
         loop {
-            match self.call_once(request_id.clone()).await {
+            match self.attempt(request.clone(), request_id.clone(), DEADLINE_DEFAULT, Reading::Linearizable).await {
                 Err(error) if files::is_transient(&error) && Instant::now() < deadline => {
                     tokio::time::sleep_until((Instant::now() + files::RETRY_DELAY).into()).await;
                 }
                 answer => return answer,
             }
+        }
+    }
+
+    /// Reads a further piece of the content whose tag is `visit.etag`. That content never changes, so the nearest
+    /// replica may serve it. If that replica has something else, a linearizable read decides (P4).
+    async fn read_piece(&self) -> Result<Served, Error> {
+        let request = self.request()?;
+        if self.found.resolved.endpoint.kind == Kind::Query
+            && let Ok(piece) = self.attempt(request.clone(), RequestId::None, DEADLINE_DEFAULT, Reading::Stale).await
+            && piece.etag == self.visit.etag
+        {
+            return Ok(piece);
+        }
+        self.call_with_retries(request, RequestId::None).await
+    }
+
+    /// Calls the route's endpoint, as the account that created the link.
+    async fn attempt(&self, body: Bytes, id: RequestId, time: Duration, reading: Reading) -> Result<Served, Error> {
+        let caller = self.ingress.access.visitor(&self.account).await.map_err(redact_for_visitors)?;
+        // Anonymous visitors cannot ask for tracing.
+        let (deadline, trace, stale_ok) = (Instant::now() + time, Trace::default(), reading == Reading::Stale);
+        let ingress_request = IngressRequest { caller, request_id: id, deadline, trace, body, stale_ok };
+        match admitted::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
+            IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
+            IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a public route's endpoint must not stream")),
         }
     }
 }

@@ -2,12 +2,15 @@
 //! [`files`](crate::ingress::http::files).
 
 use super::{RouteCall, value};
-use crate::ingress::http::files::put::Pieces;
+use crate::deadline::DEADLINE_DEFAULT;
+use crate::ingress::http::files::pieces::Pieces;
+use crate::ingress::http::files::window::{self, Destination};
 use crate::ingress::http::files::{UPLOAD_COMPLETE, UPLOAD_OFFSET, empty, number};
 use crate::limiter::Counted;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, Version, header, request::Parts};
 use axum::response::Response;
+use bytes::Bytes;
 use sdk::blob::PIECE_BYTES;
 use sdk::public::Served;
 use wire::Error;
@@ -20,22 +23,32 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     let _permit = route_call.ingress.gate.enter(Counted::Upload, 0)?;
     // Check the upload before reading the body, so that a client that waits for `100 Continue` sends nothing in vain.
     route_call.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
-    route_call.call_once(RequestId::None).await?;
+    route_call.call_once(DEADLINE_DEFAULT).await?;
     let mut pieces = Pieces::of(body, parts, length)?;
-    loop {
-        let (content, ends) = pieces.next().await?;
-        (route_call.visit.content, route_call.visit.is_last) = (content, ends && completes);
-        // Only the last piece needs a request id, because the others are safe to repeat. A generated id contains a
-        // space, so it cannot collide with an id that a caller chose.
-        let id = match route_call.visit.is_last {
-            true => actors::call_id::CallId::generated(rand::random()).into(),
-            false => RequestId::None,
-        };
-        let served = route_call.call_with_retries(id).await?;
-        if ends {
-            return progress(&served);
-        }
-        route_call.visit.at += PIECE_BYTES as i64;
+    let last =
+        window::store_all_but_last(&route_call.ingress.gate, &mut pieces, route_call.visit.at, &route_call).await?;
+    (route_call.visit.at, route_call.visit.content, route_call.visit.is_last) = (last.at, last.content, completes);
+    // Only the piece that completes the upload needs a request id, because the others are safe to repeat. A generated
+    // id contains a space, so it cannot collide with an id that a caller chose.
+    let id = if completes { actors::call_id::CallId::generated(rand::random()).into() } else { RequestId::None };
+    progress(&route_call.call_with_retries(route_call.request()?, id).await?)
+}
+
+impl Destination for RouteCall {
+    type Reply = Served;
+
+    fn encode(&self, at: i64, content: Vec<u8>) -> Result<Bytes, Error> {
+        let mut visit = self.visit.clone();
+        (visit.at, visit.content) = (at, content);
+        Ok((self.found.routed.request)(&visit)?.into())
+    }
+
+    async fn store(&self, request: Bytes) -> Result<Served, Error> {
+        self.call_with_retries(request, RequestId::None).await
+    }
+
+    fn received(reply: &Served) -> i64 {
+        reply.size as i64
     }
 }
 
@@ -59,7 +72,7 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
 }
 
 pub async fn upload_progress(route_call: RouteCall) -> Result<Response, Error> {
-    progress(&route_call.call_once(RequestId::None).await?)
+    progress(&route_call.call_once(DEADLINE_DEFAULT).await?)
 }
 
 /// Reports the progress of an upload. Only a complete upload has an ETag.

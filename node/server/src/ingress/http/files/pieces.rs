@@ -1,0 +1,116 @@
+//! Splits the body of an upload into pieces, and decompresses it if necessary.
+
+use super::bad;
+use crate::ingress::TOO_SLOW;
+use crate::ingress::http::encoding::Decoder;
+use axum::body::Body;
+use axum::http::{header, request::Parts};
+use bytes::{Bytes, BytesMut};
+use http_body_util::BodyExt;
+use sdk::blob::{self, PIECE_BYTES};
+use std::time::Duration;
+use wire::Error;
+
+/// A client that sends nothing for this long is considered gone.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many compressed bytes are decompressed in one step. The next constant limits the output of a step. Deflate
+/// expands data at most 1,032 times, so memory stays bounded whatever the body holds.
+const COMPRESSED_STEP_BYTES: usize = 1 << 10;
+const DECOMPRESSED_STEP_BYTES_MAX: usize = 4 << 20;
+
+/// A reader that splits a body into pieces.
+pub struct Pieces<'a> {
+    body: &'a mut Body,
+    /// Unpacks a body that has a `Content-Encoding`, until the body ends.
+    decoder: Option<Decoder>,
+    /// What has arrived and is not unpacked yet.
+    compressed: Bytes,
+    buffer: BytesMut,
+    arrived: i64,
+    /// The value of `Content-Length`.
+    length: Option<i64>,
+    has_ended: bool,
+}
+
+impl Pieces<'_> {
+    pub fn of<'a>(body: &'a mut Body, parts: &Parts, length: Option<i64>) -> Result<Pieces<'a>, Error> {
+        let is_compressed = parts.headers.contains_key(header::CONTENT_ENCODING);
+        let decoder = is_compressed.then(|| Decoder::of(&parts.headers, DECOMPRESSED_STEP_BYTES_MAX)).transpose()?;
+        Ok(Pieces {
+            body,
+            decoder,
+            compressed: Bytes::new(),
+            buffer: BytesMut::new(),
+            arrived: 0,
+            length,
+            has_ended: false,
+        })
+    }
+
+    /// Returns the next piece and whether it is the last. Only the last piece may be short or empty. This method
+    /// is cancel-safe.
+    pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
+        loop {
+            if self.buffer.len() > PIECE_BYTES {
+                return Ok((self.buffer.split_to(PIECE_BYTES).to_vec(), false));
+            }
+            if self.has_ended {
+                return Ok((self.buffer.split().to_vec(), true));
+            }
+            match &mut self.decoder {
+                Some(decoder) if !self.compressed.is_empty() => {
+                    decoder.push(&self.compressed.split_to(self.compressed.len().min(COMPRESSED_STEP_BYTES)))?;
+                    self.buffer.extend_from_slice(&decoder.take());
+                }
+                _ => self.receive().await?,
+            }
+        }
+    }
+
+    /// Waits for the next frame of the body.
+    async fn receive(&mut self) -> Result<(), Error> {
+        let frame = tokio::time::timeout(IDLE_TIMEOUT, self.body.frame()).await;
+        let frame = frame.map_err(|_| {
+            let detail = format!("no data arrived for {} s: resume the upload", IDLE_TIMEOUT.as_secs());
+            TOO_SLOW.refuse(detail).at("file.upload")
+        })?;
+        let Some(frame) = frame else { return self.end() };
+        let frame = frame.map_err(|error| bad(&format!("the body was interrupted: {error}")))?;
+        // Trailers are ignored.
+        if let Ok(data) = frame.into_data() {
+            self.arrived += data.len() as i64;
+            match self.decoder {
+                Some(_) => self.compressed = data,
+                None => self.buffer.extend_from_slice(&data),
+            }
+        }
+        Ok(())
+    }
+
+    fn end(&mut self) -> Result<(), Error> {
+        // An HTTP/2 request that the client cancels looks like a complete request, so check the length.
+        if self.length.is_some_and(|length| length != self.arrived) {
+            return Err(bad(&format!("the body ended after {} bytes, short of its Content-Length", self.arrived)));
+        }
+        if let Some(decoder) = self.decoder.take() {
+            self.buffer.extend_from_slice(&decoder.finish()?);
+        }
+        self.has_ended = true;
+        Ok(())
+    }
+
+    /// Reads all pieces and returns their digest, computed as the service does.
+    pub async fn digest(&mut self) -> Result<String, Error> {
+        let mut digest = [0; 32];
+        loop {
+            let (piece, is_last) = self.next().await?;
+            if !piece.is_empty() {
+                digest = blob::digest(digest, &piece);
+            }
+            if is_last {
+                return Ok(sdk::hex(&digest));
+            }
+        }
+    }
+}

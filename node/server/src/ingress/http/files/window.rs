@@ -1,0 +1,140 @@
+//! Stores the pieces of an upload with several calls in flight, so that they do not each wait for a round of consensus.
+//!
+//! The window is the pieces that have been read and are not confirmed yet. A service accepts pieces only in order, so
+//! it refuses one that overtakes another. That piece and all later ones are then sent again.
+
+use super::is_transient;
+use super::pieces::Pieces;
+use crate::limiter::{AdmissionLimiter, Permit};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::stream::{FuturesOrdered, StreamExt};
+use sdk::blob::PIECE_BYTES;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use wire::Error;
+
+/// The most pieces in flight.
+const WIDTH_MAX: usize = 8;
+
+/// The endpoint that stores an upload's pieces.
+pub trait Destination: Sync {
+    type Reply: Send;
+
+    /// Returns the request that stores `content` at the offset `at`.
+    fn encode(&self, at: i64, content: Vec<u8>) -> Result<Bytes, Error>;
+
+    /// Sends such a request, and retries temporary errors.
+    fn store(&self, request: Bytes) -> impl Future<Output = Result<Self::Reply, Error>> + Send;
+
+    /// Returns how many bytes the upload has.
+    fn received(reply: &Self::Reply) -> i64;
+}
+
+/// The last piece of a body, which is not stored yet.
+pub struct LastPiece<R> {
+    pub at: i64,
+    pub content: Vec<u8>,
+    /// The reply for the piece before it, if the body had one.
+    pub previous: Option<R>,
+}
+
+struct Piece {
+    request: Bytes,
+    /// The offset of the next piece.
+    end: i64,
+    /// Whether an earlier piece was unconfirmed when this one was last sent.
+    was_early: bool,
+    _memory: Permit,
+}
+
+struct Window<'a, D: Destination> {
+    destination: &'a D,
+    unconfirmed: VecDeque<Piece>,
+    /// The calls for the first pieces of `unconfirmed`.
+    calls: FuturesOrdered<BoxFuture<'a, Result<D::Reply, Error>>>,
+    width: usize,
+    latest_reply: Option<D::Reply>,
+}
+
+/// Stores the pieces of a body that begins at the offset `at`. The last one is left to the caller, because it may
+/// complete the upload. If the body breaks off, the whole pieces that have arrived are still stored.
+pub async fn store_all_but_last<D: Destination>(
+    gate: &Arc<AdmissionLimiter>,
+    pieces: &mut Pieces<'_>,
+    mut at: i64,
+    destination: &D,
+) -> Result<LastPiece<D::Reply>, Error> {
+    let mut window = Window {
+        destination,
+        unconfirmed: VecDeque::new(),
+        calls: FuturesOrdered::new(),
+        width: 1,
+        latest_reply: None,
+    };
+    let last = loop {
+        let room = window.room(gate);
+        let has_room = room.is_some();
+        tokio::select! {
+            biased;
+            Some(reply) = window.calls.next() => window.on_reply(reply).await?,
+            piece = pieces.next(), if has_room => match (piece, room) {
+                (Ok((content, false)), Some(memory)) => {
+                    let request = destination.encode(at, content)?;
+                    at += PIECE_BYTES as i64;
+                    window.unconfirmed.push_back(Piece { request, end: at, was_early: false, _memory: memory });
+                    window.send();
+                }
+                (last, _) => break last,
+            },
+        }
+    };
+    while let Some(reply) = window.calls.next().await {
+        window.on_reply(reply).await?;
+    }
+    Ok(LastPiece { at, content: last?.0, previous: window.latest_reply })
+}
+
+impl<D: Destination> Window<'_, D> {
+    /// Returns the memory for another piece, if the window and the node have room for it. The limit on uploads already
+    /// allows for one piece.
+    fn room(&self, gate: &Arc<AdmissionLimiter>) -> Option<Permit> {
+        match self.unconfirmed.len() {
+            0 => Some(gate.arriving()),
+            held if held < self.width => gate.spare(PIECE_BYTES),
+            _ => None,
+        }
+    }
+
+    /// Starts calls for the waiting pieces that fit into the window.
+    fn send(&mut self) {
+        for piece in self.unconfirmed.iter_mut().take(self.width).skip(self.calls.len()) {
+            piece.was_early = !self.calls.is_empty();
+            self.calls.push_back(Box::pin(self.destination.store(piece.request.clone())));
+        }
+    }
+
+    /// Handles the result of the call for the first unconfirmed piece.
+    async fn on_reply(&mut self, result: Result<D::Reply, Error>) -> Result<(), Error> {
+        let piece = self.unconfirmed.front().expect("every call has its piece");
+        match result {
+            Ok(reply) => {
+                // The window stays narrow while the upload has further content from an earlier request. That may be
+                // another file, to which nothing must be appended before all of it has been compared with this one.
+                if D::received(&reply) == piece.end {
+                    self.width = WIDTH_MAX.min(self.width + 1);
+                }
+                self.unconfirmed.pop_front();
+                self.latest_reply = Some(reply);
+            }
+            Err(error) if piece.was_early && !is_transient(&error) => {
+                // The later calls must end before their pieces are sent again, so that they hold no uncounted memory.
+                while self.calls.next().await.is_some() {}
+                self.width = self.width.div_ceil(2);
+            }
+            Err(error) => return Err(error),
+        }
+        self.send();
+        Ok(())
+    }
+}
