@@ -167,6 +167,7 @@ async fn stages(
     let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);
     let comparisons = serve::start_comparisons(&node, &options);
+    let cache_sweeps = serve::start_cache_sweeps(&node);
     let gauges = serve::gauges(&node, budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
     let request_file = RequestFile::start(&node, &config.data);
@@ -175,7 +176,7 @@ async fn stages(
     address::publish(&config.data, config.listen);
     let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
     address::withdraw(&config.data);
-    drop((scrubber, comparisons, domain_tasks));
+    drop((scrubber, comparisons, domain_tasks, cache_sweeps));
     request_file.close().await;
     close(node).await;
     // The directory stays locked until the engines are closed.

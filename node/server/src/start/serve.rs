@@ -20,7 +20,7 @@ use cluster::meta::differences;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
-use service_support_memory::{Pool, WorkMemory};
+use service_support_memory::{ContentCache, Pool, WorkMemory};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -77,6 +77,18 @@ pub fn start_domains(node: &Assembled, config: &Config, listeners: &Listeners, s
 
 fn memory_pool(node: &Assembled) -> Pool {
     node.resources.get::<WorkMemory>().expect("the budget has been provided").pool().clone()
+}
+
+/// Evicts unused entries from the cache of served content until the result is dropped.
+pub fn start_cache_sweeps(node: &Assembled) -> JoinSet<()> {
+    let (cache, mut tasks) = (memory_pool(node).cache(), JoinSet::<()>::new());
+    tasks.spawn(async move {
+        loop {
+            tokio::time::sleep(ContentCache::SWEEP_INTERVAL).await;
+            cache.sweep();
+        }
+    });
+    tasks
 }
 
 /// Returns gauges for the parts of the node that the telemetry module has no access to.

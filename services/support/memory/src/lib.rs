@@ -2,17 +2,21 @@
 //!
 //! A node registers one [`WorkMemory`] as a resource. Work takes a [`Reservation`] from its pool before it loads or
 //! runs anything, and waits if there is no room. `shares` says how much each kind of work and each account may use,
-//! and `ledger` in which order requests are served.
+//! and `ledger` in which order requests are served. The memory that no work has reserved holds the node's `cache` of
+//! served content.
 
+mod cache;
 mod ledger;
 mod pool;
 mod shares;
+#[doc(hidden)]
+pub mod testing;
 #[cfg(test)]
 mod tests;
 
 pub use pool::Reservation;
 #[doc(hidden)]
-pub use {pool::Pool, shares::Claim, shares::Kind};
+pub use {cache::ContentCache, pool::Pool, shares::Claim, shares::Kind};
 
 use futures::future::{Either, select};
 use sdk::{Cx, Error, Result};

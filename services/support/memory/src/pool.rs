@@ -1,5 +1,6 @@
 //! Lets tasks wait for the memory that the [ledger](crate::ledger) grants.
 
+use crate::cache::ContentCache;
 use crate::ledger::{Id, Ledger};
 use crate::lock;
 use crate::shares::Claim;
@@ -8,6 +9,9 @@ use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
 
+/// The cache of served content gets an eighth of the pool, but no more than this.
+const CACHE_BYTES_MAX: u64 = 256 << 20;
+
 /// The memory that a node's work shares. Clones refer to the same memory.
 #[derive(Clone)]
 pub struct Pool(Arc<Mutex<State>>);
@@ -15,6 +19,8 @@ pub struct Pool(Arc<Mutex<State>>);
 struct State {
     ledger: Ledger,
     wakers: BTreeMap<Id, Waker>,
+    /// The cache uses only memory that the ledger has not granted, so work never waits for it.
+    cache: ContentCache,
 }
 
 /// Memory that counts as used until this is dropped.
@@ -26,13 +32,20 @@ pub struct Reservation {
 
 impl Pool {
     pub fn new(capacity: u64) -> Pool {
-        Pool(Arc::new(Mutex::new(State { ledger: Ledger::new(capacity), wakers: BTreeMap::new() })))
+        let cache = ContentCache::new((capacity / 8).min(CACHE_BYTES_MAX));
+        Pool(Arc::new(Mutex::new(State { ledger: Ledger::new(capacity), wakers: BTreeMap::new(), cache })))
+    }
+
+    /// Returns the cache that lives in the pool's free memory.
+    pub fn cache(&self) -> ContentCache {
+        lock(&self.0).cache.clone()
     }
 
     pub fn capacity(&self) -> u64 {
         lock(&self.0).ledger.capacity
     }
 
+    /// Returns the memory that work has reserved, which does not include the cache.
     pub fn used_bytes(&self) -> u64 {
         lock(&self.0).ledger.used.total()
     }
@@ -63,6 +76,7 @@ impl Pool {
     fn change(&self, change: impl FnOnce(&mut State) -> Vec<Id>) {
         let mut state = lock(&self.0);
         let granted: Vec<Waker> = change(&mut state).iter().filter_map(|id| state.wakers.remove(id)).collect();
+        state.cache.set_room(state.ledger.capacity.saturating_sub(state.ledger.used.total()));
         drop(state);
         granted.into_iter().for_each(Waker::wake);
     }
@@ -103,7 +117,7 @@ impl Reservation {
     /// Frees what this holds beyond `bytes`.
     #[doc(hidden)]
     pub fn shrink_to(&self, bytes: u64) {
-        self.pool.change(|State { ledger, wakers }| {
+        self.pool.change(|State { ledger, wakers, .. }| {
             wakers.remove(&self.id);
             ledger.want(self.id, bytes.min(ledger.entries[&self.id].held))
         });
