@@ -5,8 +5,10 @@
 //! greyscale colour profiles are converted to sRGB.
 //!
 //! These are not supported: AVIF, HEIC, writing lossy WebP, JPEG inside TIFF, CMYK colour profiles, and the colour
-//! profile of a BMP or GIF. Results are not cached, which is why a picture must opt in to variants (resized copies that
-//! are requested through its URL).
+//! profile of a BMP or GIF.
+//!
+//! A picture must opt in to variants (resized copies that are requested through its URL), because anybody can ask for a
+//! new size. Each node caches the variants that it has made. The results of `Resize` and `Convert` are not cached.
 
 mod api;
 #[cfg(feature = "implementation")]

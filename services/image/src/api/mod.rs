@@ -117,8 +117,8 @@ pub struct UploadRequest {
     pub name: String,
     /// If true, only a signed link from `Link` shows the picture.
     pub private: bool,
-    /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. Each such
-    /// request uses your share of the CPU.
+    /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. A variant
+    /// that is not cached yet uses your share of the CPU.
     pub variants: bool,
     /// The number of seconds until the picture is deleted. With 0 it is never deleted.
     #[schemars(transform = TTL.on())]
@@ -143,8 +143,8 @@ api_types! {
         pub name: String,
         /// If true, only a signed link from `Link` shows the picture.
         pub private: bool,
-        /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. Each
-        /// such request uses your share of the CPU.
+        /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. A
+        /// variant that is not cached yet uses your share of the CPU.
         pub variants: bool,
         /// The number of seconds until the picture is deleted. With 0 it is never deleted.
         #[schemars(transform = TTL.on())]

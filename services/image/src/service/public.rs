@@ -5,6 +5,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
+use service_support_memory::ContentCache;
 use service_support_picture::{Format, Kind, WorkMemory};
 use std::time::Duration;
 
@@ -102,7 +103,8 @@ fn is_variant(req: &ServeRequest) -> bool {
     req.w > 0 || req.h > 0 || !req.format.is_empty()
 }
 
-/// For a variant, this returns no content, because that must wait for memory.
+/// For a variant, this reads only the picture's digest and details, because the content is needed only if the variant is
+/// not cached.
 async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
     piece(cx, &req.name, if is_variant(req) { i64::MAX } else { req.at }).await
 }
@@ -117,16 +119,25 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
     }
 }
 
+/// Returns a variant from the node's cache, or makes it. The ETag of `first` is the digest of the stored picture.
 async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
     let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
+    let part = format!("variant {}x{} {:?} {format:?}", req.w, req.h, req.fit);
+    let make = || make_variant(cx, &req.name, &first, edit, format);
+    let made = ContentCache::of(cx).get_or_load(cx, &first.etag, part, make).await?;
+    Ok(Served::clone(&made).cached(first.max_age))
+}
+
+/// Reads the picture and applies `edit`. It fails unless every piece belongs to the picture that `first` describes.
+async fn make_variant(cx: &Cx, name: &str, first: &Served, edit: Edit, format: Option<Format>) -> Result<Served> {
     let memory = WorkMemory::of(cx);
     let input = memory.wait(cx, Kind::Input, first.size).await?;
     // If the CPU pool is full, fail before reading megabytes for an anonymous visitor.
     memory.compute(cx, |_| ()).await?;
     let mut file = Vec::with_capacity(first.size as usize);
     while (file.len() as u64) < first.size {
-        let next = piece(cx, &req.name, file.len() as i64).await?.served;
+        let next = piece(cx, name, file.len() as i64).await?.served;
         if next.etag != first.etag {
             return Err(REPLACED.because("the picture was replaced during the call"));
         }
@@ -138,7 +149,7 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     };
     let encoded = memory.compute(cx, apply).await??;
     check_inline(&encoded)?;
-    Ok(Served::content(&encoded.details.content_type, encoded.file).cached(first.max_age))
+    Ok(Served::content(&encoded.details.content_type, encoded.file))
 }
 
 async fn piece(cx: &Cx, name: &str, at: i64) -> Result<Piece> {

@@ -1,3 +1,4 @@
+mod content_cache;
 mod end_users;
 
 use rand::{Rng, SeedableRng, rngs::SmallRng};
