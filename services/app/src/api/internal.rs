@@ -195,6 +195,26 @@ api_types! {
         pub file: Option<File>,
     }
 
+    /// Reads an app with its version in use, and finds the static file that answers a request.
+    pub struct LoadFileRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The request's decoded path, without a leading slash.
+        #[schemars(transform = TEXT.on())]
+        pub path: String,
+        /// Whether the request accepts HTML, so that a single-page app may answer with `index.html`.
+        pub is_navigation: bool,
+    }
+
+    /// An app with the static file that answers a request.
+    pub struct LoadedFile {
+        /// The app with its version in use.
+        pub loaded: Loaded,
+        /// The file at the path or a fallback page, if there is one.
+        pub file: Option<File>,
+    }
+
     /// Reads the first piece of a span. It has the fields of `Span`, in the same order.
     pub struct ReadContentRequest {
         /// The app's name.

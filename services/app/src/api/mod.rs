@@ -54,6 +54,7 @@ endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
     internal Gather Page(PageRequest) -> PageResponse, page(apps: App, 100..1000);
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query Find(FindRequest) -> Found, key name;
+    internal since(Format::V7) sensitive Query LoadFile(LoadFileRequest) -> LoadedFile, key name;
     [PartOfVisit] internal Query ReadContent(ReadContentRequest) -> Piece, key name;
     internal sensitive Command Store(StoreRequest) -> App, key name;
     internal Command Write(WriteRequest) -> Done, key name;

@@ -1,24 +1,26 @@
 //! Serves static files, with validators, byte ranges and compression, and the redirects of `app.toml`.
 
+use super::lookup::{self, INDEX, NOT_FOUND_PAGE, Target};
 use super::{caching, earlier, queries, rules};
 use crate::api::*;
-use percent_encoding::percent_decode_str;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
-use service_support_common::inner;
+use sdk::public::Served;
 use service_support_guest::http::{Header, HttpRequest, HttpResponse, Span};
-use service_support_guest::site::PATH_BYTES_MAX;
+use service_support_memory::ContentCache;
 use std::ops::Range;
+use std::sync::Arc;
 
-const INDEX: &str = "index.html";
-const NOT_FOUND_PAGE: &str = "404.html";
-
-/// Returns the response to a request, or `None` if the module must answer it.
-pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<Option<HttpResponse>> {
+/// Returns the response to a request, or `None` if the module must answer it. `found` is the file that
+/// [`lookup::find`] has returned.
+pub async fn respond(
+    cx: &Cx,
+    loaded: &Loaded,
+    found: Option<File>,
+    request: &HttpRequest,
+) -> Result<Option<HttpResponse>> {
     let (layout, has_module) = (&loaded.layout, !loaded.layout.runtime.is_empty());
-    let target = request.url.splitn(4, '/').nth(3).unwrap_or_default();
-    let (encoded, query) = target.split_at(target.find('?').unwrap_or(target.len()));
-    let path = percent_decode_str(encoded).decode_utf8_lossy();
+    let Target { encoded, path, query } = Target::of(request);
     // The node sets `x-forwarded-prefix` if the request came to the origin that apps share with the console. It removes
     // the header from all other requests.
     let (prefix, absolute) = (header(request, "x-forwarded-prefix"), format!("/{path}"));
@@ -26,26 +28,11 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
         let headers = vec![Header::new("location", location), Header::new("cache-control", caching::NONE)];
         return Ok(Some(plain(status, "Redirecting", headers)));
     }
-    if !layout.has_files || !matches!(request.method.as_str(), "GET" | "HEAD") {
+    if !layout.has_files || !lookup::can_get_file(request) {
         return Ok((!has_module).then(|| plain(405, "Method not allowed", vec![Header::new("allow", "GET, HEAD")])));
     }
     let in_folder = format!("{path}/{INDEX}");
-    let own = match &*path {
-        path if path.is_empty() || path.ends_with('/') => vec![format!("{path}{INDEX}")],
-        path => vec![path.into(), format!("{path}.html"), in_folder.clone()],
-    };
-    let mut paths: Vec<String> = own.iter().filter(|path| path.len() <= PATH_BYTES_MAX).cloned().collect();
-    // Only browser navigations get the single-page app fallback. A missing script therefore stays an error, and API
-    // calls still reach the module.
-    let is_navigation = header(request, "accept").is_some_and(|accept| accept.contains("text/html"));
-    if layout.is_spa && is_navigation && !rules::is_route(layout, &absolute) {
-        paths.push(INDEX.into());
-    }
-    if !has_module {
-        paths.push(NOT_FOUND_PAGE.into());
-    }
-    let find = FindRequest { name: loaded.app.name.clone(), version: loaded.app.version, paths };
-    let found = inner::call(cx, find).await?.file;
+    let own = lookup::own_paths(&path);
     let (kept, version) = match &found {
         Some(file) if own.contains(&file.path) => (None, None),
         _ => Box::pin(earlier::find(cx, loaded, &path)).await?.unzip(),
@@ -113,11 +100,27 @@ async fn send(
     };
     let (at, bytes) = (file.at + range.start, range.end - range.start);
     let response = HttpResponse::default().status(status).headers(headers);
+    if file.bytes <= PIECE_BYTES as u64 {
+        let whole = read_cached(cx, loaded, &file).await?;
+        return Ok(response.body(Bytes(whole.content.0[range.start as usize..range.end as usize].to_vec())));
+    }
     if bytes <= PIECE_BYTES as u64 {
         return Ok(response.body(Bytes(queries::read(cx, loaded, at, bytes).await?)));
     }
     let span = Span::default().name(loaded.app.name.clone()).digest(loaded.content.digest.clone());
     Ok(response.stored(Some(span.at(at).bytes(bytes))))
+}
+
+/// Returns a whole file from the node's cache, or reads it. The read names the content by its digest, so it cannot
+/// return the bytes of another deployment.
+async fn read_cached(cx: &Cx, loaded: &Loaded, file: &File) -> Result<Arc<Served>> {
+    let (at, bytes) = (file.at, file.bytes);
+    let read = move || async move {
+        let content = queries::read(cx, loaded, at, bytes).await;
+        content.map(|content| Served { content: Bytes(content), ..Served::default() })
+    };
+    let cache = ContentCache::of(cx);
+    cache.get_or_load(cx, &loaded.content.digest, format!("span {at}+{bytes}"), read).await
 }
 
 fn accepts_gzip(accepted: &str) -> bool {
@@ -141,7 +144,7 @@ fn parse_range(text: &str, size: u64) -> Option<Range<u64>> {
     }
 }
 
-fn header<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
+pub fn header<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
     request.headers.iter().find(|header| header.name == name).map(|header| header.value.as_str())
 }
 

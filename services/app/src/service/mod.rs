@@ -9,6 +9,7 @@ mod domains;
 mod earlier;
 mod files;
 mod ids;
+mod lookup;
 mod manifest;
 mod queries;
 mod rows;
@@ -71,6 +72,7 @@ pub fn service() -> Service {
             .gather(queries::page())
             .query(queries::load)
             .query(queries::find)
+            .query(lookup::load_file)
             .query(queries::read_content)
             .command(versions::store)
             .command(versions::write)

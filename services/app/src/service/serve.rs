@@ -1,11 +1,10 @@
 //! Answers an HTTP request to an app with a static file if one matches, and otherwise by running the app's module.
 
-use super::{files, queries};
+use super::{files, lookup, queries};
 use crate::api::*;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::prelude::*;
-use service_support_common::inner;
 use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
@@ -36,12 +35,12 @@ pub async fn serve(cx: Cx, ServeRequest { id, name, request, context, .. }: Serv
 }
 
 async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpResponse> {
-    let loaded = match inner::call(cx, LoadRequest::default().name(req.name.clone())).await {
-        Ok(loaded) if loaded.app.id == req.id && loaded.app.version > 0 => loaded,
+    let LoadedFile { loaded, file } = match lookup::find(cx, &req.name, &req.request).await {
+        Ok(found) if found.loaded.app.id == req.id && found.loaded.app.version > 0 => found,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    if let Some(response) = files::respond(cx, &loaded, &req.request).await? {
+    if let Some(response) = files::respond(cx, &loaded, file, &req.request).await? {
         return Ok(response);
     }
     let invocation = Retriable::<Apps>::of_visit(cx, &label(&loaded.app.name), &req);

@@ -1,6 +1,7 @@
 //! Tests of the service's rules, with a fake engine. `tests/peers/test_app.py` tests a real node.
 
 mod caching;
+mod content_cache;
 mod domains;
 mod retries;
 mod sites;
