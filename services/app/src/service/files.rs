@@ -100,12 +100,13 @@ async fn send(
     };
     let (at, bytes) = (file.at + range.start, range.end - range.start);
     let response = HttpResponse::default().status(status).headers(headers);
-    if file.bytes <= PIECE_BYTES as u64 {
-        let whole = read_cached(cx, loaded, &file).await?;
-        return Ok(response.body(Bytes(whole.content.0[range.start as usize..range.end as usize].to_vec())));
-    }
-    if bytes <= PIECE_BYTES as u64 {
-        return Ok(response.body(Bytes(queries::read(cx, loaded, at, bytes).await?)));
+    // `HEAD` gets a span, from which the node takes the length without reading the content.
+    if bytes <= PIECE_BYTES as u64 && request.method != "HEAD" {
+        let body = match file.bytes <= PIECE_BYTES as u64 {
+            true => read_cached(cx, loaded, &file).await?.content.0[range.start as usize..range.end as usize].to_vec(),
+            false => queries::read(cx, loaded, at, bytes).await?,
+        };
+        return Ok(response.body(Bytes(body)));
     }
     let span = Span::default().name(loaded.app.name.clone()).digest(loaded.content.digest.clone());
     Ok(response.stored(Some(span.at(at).bytes(bytes))))

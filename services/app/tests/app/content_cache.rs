@@ -56,6 +56,17 @@ fn a_304_reads_no_content_even_if_the_page_is_not_cached() {
 }
 
 #[test]
+fn a_head_request_gets_the_length_and_headers_without_reading_content() {
+    let (sandbox, recorder) = site("home");
+    let mut head = request("/", &[]);
+    head.request.method = "HEAD".into();
+    let response = block_on(recorder.handle(head)).unwrap();
+    assert_eq!(recorder.take_steps(), HIT);
+    assert_eq!(response.headers, get(&sandbox, "/", &[]).headers);
+    assert_eq!(response.stored.unwrap().bytes, 4);
+}
+
+#[test]
 fn a_file_and_its_compressed_copy_have_separate_entries() {
     let home = "home ".repeat(1000);
     let (sandbox, _) = site(&home);
