@@ -8,6 +8,7 @@ mod fixture;
 mod formats;
 mod forwarding;
 mod gathering;
+mod immutable;
 mod kinds;
 mod live;
 mod messaging;

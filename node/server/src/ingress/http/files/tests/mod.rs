@@ -1,5 +1,8 @@
 //! Tests the file routes against the real `file` service in a sandbox.
 
+mod replicas;
+mod window;
+
 use crate::ingress::http::middleware::Middleware;
 use crate::ingress::http::tests::client_at;
 use crate::ingress::{Catalogue, IngressState};
