@@ -11,6 +11,7 @@ use super::retention;
 use super::role::Role;
 use super::seed::{Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
+use super::short_rounds;
 use super::view::GroupView;
 use super::windows;
 use crate::group::LogSlice;
@@ -43,6 +44,8 @@ pub struct Core {
     groups: BTreeMap<GroupId, ReplicaEntry>,
     touched: BTreeSet<GroupId>,
     commits: Commits,
+    /// When each leader that waits for one follower in a short round will ask the other.
+    second_requests: BTreeMap<GroupId, Duration>,
     /// The log batches in flight, in order.
     batches: BTreeMap<BatchId, Vec<BatchMember>>,
     next_batch: BatchId,
@@ -83,6 +86,7 @@ impl Core {
             groups: BTreeMap::new(),
             touched: BTreeSet::new(),
             commits: Commits::default(),
+            second_requests: BTreeMap::new(),
             batches: BTreeMap::new(),
             next_batch: BatchId(1),
             destroyed: Vec::new(),
@@ -116,11 +120,14 @@ impl Core {
             self.handle_input(input, now, out);
         }
         let mut touched = std::mem::take(&mut self.touched);
+        touched.extend(self.second_requests.iter().filter(|(_, due)| now >= **due).map(|(group, _)| *group));
         for group in &touched {
+            self.second_requests.remove(group);
             if let Some(ReplicaEntry::Live(replica)) = self.groups.get_mut(group) {
                 replica.process_ready(now, self.next_batch, &self.settings, out);
                 replica.assert_indexes();
                 self.commits.note(replica, now);
+                self.second_requests.extend(replica.second_request_due().map(|due| (*group, due)));
             }
         }
         for group in self.commits.take_due(now) {
@@ -146,7 +153,7 @@ impl Core {
 
     /// Returns when [`Core::turn`] must be called even without input, which is at the next tick or earlier.
     pub fn next_turn(&self) -> Duration {
-        self.commits.due().map_or(self.next_tick, |due| due.min(self.next_tick))
+        self.second_requests.values().copied().chain(self.commits.due()).fold(self.next_tick, Duration::min)
     }
 
     /// Returns the index at which a read may be served without a ReadIndex round, once that index is applied. A sole
@@ -251,6 +258,10 @@ impl Core {
             Input::ActiveUntil(until) => {
                 self.active_until = until;
                 self.check_lease(now);
+            }
+            Input::ActiveFormat(active) => {
+                drop(settings);
+                Arc::make_mut(&mut self.settings).short_rounds = short_rounds::are_allowed(active);
             }
             Input::Message { .. } if self.suspended => {}
             Input::Message { group, to, bytes } => {

@@ -3,6 +3,7 @@
 use super::seed::{Conf, ReplicaSeed};
 use bytes::Bytes;
 use std::time::Duration;
+use wire::Format;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// The sequence number of a log batch. It starts at 1 each time the core opens, and has no gaps.
@@ -58,6 +59,8 @@ pub enum Input {
     StepDown { group: GroupId },
     /// Take part in consensus only until this time, when the node's lease ends (P29). `None` lifts the limit.
     ActiveUntil(Option<Duration>),
+    /// The cluster's active format. Until the core is told, it sends only what every release understands.
+    ActiveFormat(Format),
     /// A replica is placed on this node.
     Open(ReplicaSeed),
     /// Retain the entries after this index for the log archive.

@@ -44,6 +44,7 @@ mod role;
 mod rollback;
 mod seed;
 mod settings;
+mod short_rounds;
 mod shrink;
 mod snapshot;
 mod step;

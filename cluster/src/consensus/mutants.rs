@@ -1,7 +1,7 @@
 //! Mutants are deliberate bugs, each of which disables one rule, and the simulator must find them all (Raft §10).
 //!
-//! Without the feature `mutants`, a [`Mutants`] set is always empty and checking it costs nothing. The feature is off
-//! by default and in the released binary.
+//! Outside the crate's unit tests and without the feature `mutants`, a [`Mutants`] set is always empty and checking it
+//! costs nothing. The feature is off by default and in the released binary.
 
 /// A deliberate bug that disables one rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +67,22 @@ pub enum Mutant {
     InterruptElections,
     /// A candidate waits for its election timeout after a split vote (Raft §11).
     WaitAfterSplitVote,
+    /// A read joins a round that began before it (Raft §5).
+    JoinRound,
+    /// A replica that no longer leads answers a short round (Raft §5).
+    FormerLeaderAnswers,
+    /// A leader answers a short round of another term (Raft §5).
+    AnswerAnyTerm,
+    /// A short round is begun and answered before the leader has committed an entry of its term (Raft §5).
+    AnswerBeforeCommit,
+    /// A leader answers a short round however many voters there are (Raft §5).
+    AnswerAmongFive,
+    /// A leader answers the short round of a learner or of a removed replica (Raft §5).
+    AnswerNonVoter,
+    /// A leader answers a short round while the membership is changing (Raft §5).
+    AnswerDuringChange,
+    /// Answering a short round gives the leader a lease (Raft §5, §6).
+    LeaseFromRequest,
 }
 
 /// Declares `Mutants`, a set of the variants of an enum. This is a macro so that each crate's own feature `mutants`
@@ -78,15 +94,15 @@ macro_rules! mutant_set {
         /// The set of mutants that are on.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
         pub struct Mutants {
-            #[cfg(feature = "mutants")]
+            #[cfg(any(test, feature = "mutants"))]
             bits: u64,
         }
 
         impl Mutants {
-            /// Enables a mutant. Without the feature `mutants` this does nothing.
-            #[cfg_attr(not(feature = "mutants"), allow(unused_mut))]
+            /// Enables a mutant. This does nothing, except in unit tests and with the feature `mutants`.
+            #[cfg_attr(not(any(test, feature = "mutants")), allow(unused_mut))]
             pub fn with(mut self, mutant: $mutant) -> Mutants {
-                #[cfg(feature = "mutants")]
+                #[cfg(any(test, feature = "mutants"))]
                 {
                     self.bits |= 1 << mutant as u32;
                 }
@@ -98,9 +114,9 @@ macro_rules! mutant_set {
             #[inline]
             pub fn has(self, mutant: $mutant) -> bool {
                 let _ = mutant;
-                #[cfg(feature = "mutants")]
+                #[cfg(any(test, feature = "mutants"))]
                 return self.bits & (1 << mutant as u32) != 0;
-                #[cfg(not(feature = "mutants"))]
+                #[cfg(not(any(test, feature = "mutants")))]
                 false
             }
         }

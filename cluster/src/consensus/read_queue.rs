@@ -4,9 +4,10 @@ use super::effect::{Effect, Outcome};
 use super::input::Ticket;
 use super::settings::Settings;
 use raft::StateRole;
+use raft::eraftpb as pb;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::ids::Index;
+use wire::ids::{Index, ReplicaId};
 
 pub(super) struct PendingRead {
     pub(super) ticket: Ticket,
@@ -21,6 +22,13 @@ pub(super) struct ReadRound {
     /// (Raft §5).
     pub(super) term: u64,
     pub(super) role: StateRole,
+    pub(super) second: Option<SecondRequest>,
+}
+
+/// The heartbeat of a leader's short round that is sent only if the preferred follower has not answered by `due`.
+pub(super) struct SecondRequest {
+    pub(super) heartbeat: pb::Message,
+    pub(super) due: Duration,
 }
 
 /// A replica's reads.
@@ -31,6 +39,10 @@ pub(super) struct Reads {
     /// Reads whose index is known but not applied yet.
     pub(super) confirmed: BTreeMap<u64, Vec<Ticket>>,
     pub(super) rounds: u64,
+    /// The follower that a leader asks first in a short round.
+    pub(super) preferred: Option<ReplicaId>,
+    /// The leader's first round from this time on goes to both followers.
+    pub(super) next_full_round: Duration,
 }
 
 /// A period in which no other replica can lead, as proven by a ReadIndex round.

@@ -25,6 +25,9 @@ impl Replica {
         if self.reads.round.as_ref().is_some_and(|round| (round.term, round.role) != (term, role)) {
             self.reads.return_round();
         }
+        if let Some(round) = self.reads.round.as_mut().filter(|_| settings.mutants.has(Mutant::JoinRound)) {
+            round.reads.append(&mut self.reads.waiting);
+        }
         if self.reads.round.is_some() || self.reads.waiting.is_empty() {
             return;
         }
@@ -37,14 +40,17 @@ impl Replica {
         // A leader that has committed nothing in its term drops the request silently. So a follower waits until it
         // knows of a commit in that term. Otherwise reads would wait for the round's deadline after every change of
         // leader.
-        if !can_read || !raft.commit_to_current_term() {
+        let knows_commit = raft.commit_to_current_term() || settings.mutants.has(Mutant::AnswerBeforeCommit);
+        if !can_read || !knows_commit {
             return;
         }
         self.reads.rounds += 1;
         let context = context(self.id, settings.boot, self.reads.rounds, settings);
+        let first_message = self.node.raft.msgs.len();
         self.node.read_index(context.clone());
+        let second = self.shorten_round(first_message, now, settings);
         let reads = std::mem::take(&mut self.reads.waiting);
-        self.reads.round = Some(ReadRound { context, reads, started: now, term, role });
+        self.reads.round = Some(ReadRound { context, reads, started: now, term, role, second });
     }
 
     /// Handles ReadIndex results. Only the one whose context matches the round in flight counts.
@@ -55,10 +61,15 @@ impl Replica {
             self.reads.confirmed.entry(state.index).or_default().extend(tickets);
             self.reads.applied(self.applied, out);
             if self.node.raft.state == StateRole::Leader && self.node.raft.term == round.term {
-                self.lease.term = round.term;
-                self.lease.until = round.started + lease_length(settings);
+                self.grant_lease(round.started, settings);
             }
         }
+    }
+
+    /// Gives this leader a lease in its current term, counted from `start`.
+    pub(super) fn grant_lease(&mut self, start: Duration, settings: &Settings) {
+        self.lease.term = self.node.raft.term;
+        self.lease.until = start + lease_length(settings);
     }
 
     /// Returns the index at which a read may be served now without a ReadIndex round. The read must still wait until

@@ -45,6 +45,7 @@ impl Replica {
         self.finish_shrink(now, settings, out);
         loop {
             self.start_round(now, settings);
+            self.send_second_request(now);
             if !self.node.has_ready() {
                 break;
             }

@@ -18,6 +18,8 @@ pub struct Settings {
     pub read_round_max: Duration,
     /// A read that has not obtained a read index within this time is answered `NotRun`.
     pub read_max: Duration,
+    /// Whether replicas begin short rounds (Raft §5). [`super::Input::ActiveFormat`] sets this.
+    pub short_rounds: bool,
     /// A queued or running snapshot transfer that shows no progress for this long is reported as failed (Raft §3). The
     /// log is also retained this long for an interrupted transfer to resume.
     pub snapshot_max: Duration,
@@ -70,6 +72,7 @@ impl Default for Settings {
             heartbeat_ticks: 5,
             read_round_max: Duration::from_millis(700),
             read_max: Duration::from_secs(5),
+            short_rounds: false,
             snapshot_max: Duration::from_secs(60),
             install_max: Duration::from_secs(10),
             leader_may_leave: false,

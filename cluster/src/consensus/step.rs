@@ -66,12 +66,17 @@ impl Replica {
         if dropped {
             return Ok(());
         }
+        if self.can_answer_at_once(&message, settings) {
+            self.answer_at_once(message, now, settings);
+            return Ok(());
+        }
         self.check_rollback(&message)?;
         if message.get_msg_type() == MsgTimeoutNow {
             self.forfeit_lease();
         }
         self.note_denied_vote(&message, settings);
         self.note_announced_hold(&message);
+        self.note_first_answer(&message);
         let _ = self.node.step(message);
         Ok(())
     }

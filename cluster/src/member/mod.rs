@@ -19,7 +19,7 @@ mod shutdown;
 
 pub use eviction::EvictError;
 
-use crate::consensus::GroupView;
+use crate::consensus::{GroupView, Input};
 use crate::exclusions::Exclusions;
 use crate::group::Group;
 use crate::meta::controller::PlacementController;
@@ -27,7 +27,7 @@ use crate::meta::eviction::NodeLease;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{self, Meta, NodeRow};
 use crate::runtime::threads::Running;
-use crate::runtime::{self, DiskPressure, DiskSpeed, GroupHandle, ReplicaCell, SendRequest};
+use crate::runtime::{self, DiskPressure, DiskSpeed, GroupHandle, LoopRequest, ReplicaCell, SendRequest};
 use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -131,6 +131,8 @@ impl Member {
     /// Creates a member on a running consensus runtime and a network. [`Member::run`] starts its tasks.
     pub fn new(parts: MemberParts, running: &Running, network: Network) -> Member {
         network.set_active_format(parts.meta.active);
+        // The request fails only if the node is stopping.
+        let _ = (running.ask)(LoopRequest::Input(Input::ActiveFormat(parts.meta.active)));
         let (meta, _) = watch::channel(parts.meta.clone());
         let (registered, _) =
             watch::channel(Err(RegistrationBlocker::For("the meta leader has not answered yet".into())));

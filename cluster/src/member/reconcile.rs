@@ -93,6 +93,8 @@ impl MemberState {
         }
         if meta.active > self.current_meta().active {
             tracing::info!(active = %meta.active, "all nodes support a newer format; the cluster uses it from now on");
+            // The request fails only if the node is stopping.
+            let _ = (self.send_request)(runtime::LoopRequest::Input(Input::ActiveFormat(meta.active)));
         }
         self.network.set_active_format(meta.active);
         self.meta.send_replace(Arc::new(meta.clone()));
