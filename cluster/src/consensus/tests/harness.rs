@@ -175,6 +175,27 @@ impl Harness {
         moved
     }
 
+    /// Syncs the node `from`, and delivers its messages of one type to `to`. Its other messages stay in its outbox.
+    pub fn pass(&mut self, from: u64, to: u64, kind: MessageType) {
+        self.sync(from);
+        let is_chosen = |(target, bytes): &(ReplicaId, Bytes)| target.0 == to && decode(bytes).get_msg_type() == kind;
+        let (chosen, rest): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut self.at(from).outbox).into_iter().partition(is_chosen);
+        self.at(from).outbox = rest;
+        chosen.into_iter().for_each(|(_, bytes)| self.receive(&decode(&bytes)));
+    }
+
+    /// Delivers a message to the replica that it names.
+    pub fn receive(&mut self, message: &Message) {
+        self.give(message.to, Input::Message { group: GROUP, to: ReplicaId(message.to), bytes: encode(message) });
+    }
+
+    /// Takes the only message out of a node's outbox.
+    pub fn intercept(&mut self, id: u64) -> Message {
+        assert_eq!(self.kinds(id).len(), 1, "replica {id} sent {:?}", self.kinds(id));
+        decode(&self.at(id).outbox.remove(0).1)
+    }
+
     /// Ticks every node once, and runs everything that follows.
     pub fn tick(&mut self) {
         self.now += self.settings.tick;
