@@ -40,3 +40,15 @@ pub use simulation::Simulation;
 fn local_messages_max(seed: u64) -> usize {
     [actors::env::LOCAL_MESSAGES_MAX, 1, 0][(seed % 3) as usize]
 }
+
+/// Returns the format that the consensus core of a node takes as active at `now`, which decides whether it begins short
+/// read rounds (Raft §5). Of five seeds, three have the newest format throughout, one activates it at a different time
+/// on each node, and one stays at format 6.
+fn consensus_format(seed: u64, node: usize, now: std::time::Duration) -> wire::Format {
+    let is_upgraded = match seed % 5 {
+        3 => now.as_secs() >= 3 + seed / 5 % 6 + 2 * (node as u64 % 3),
+        4 => false,
+        _ => true,
+    };
+    if is_upgraded { wire::Formats::KNOWN.newest } else { wire::Format::V6 }
+}

@@ -66,6 +66,7 @@ impl World {
 
     pub(super) fn turn(&mut self, machine: usize) -> Result<(), String> {
         let (now, acks_early) = (self.clock(), self.plan.has(Mutant::AckBeforeSync));
+        let format = crate::consensus_format(self.plan.seed, machine, now);
         let life = self.process_mut(machine);
         life.turn_planned = false;
         let (mut requests, mut bytes) = (Vec::new(), 0);
@@ -77,6 +78,7 @@ impl World {
         if now >= life.ready_loop.core().next_tick() {
             requests.push(LoopRequest::Input(Input::Tick));
         }
+        requests.insert(0, LoopRequest::Input(Input::ActiveFormat(format)));
         let jobs = life.ready_loop.turn(requests, now);
         let mut frames: BTreeMap<usize, Vec<Input>> = BTreeMap::new();
         for job in jobs {

@@ -274,6 +274,7 @@ impl World {
         let old = self.plan.sabotaged(Sabotage::OldNow);
         let clock = self.nodes[node].clock(if old { self.nodes[node].inbox_since } else { self.now });
         self.trace.line(self.now, format_args!("n{node} turn {}", inputs.len()));
+        inputs.insert(0, Input::ActiveFormat(crate::consensus_format(self.plan.seed, node, clock)));
         let mut effects = Vec::new();
         let core = self.nodes[node].core.as_mut().expect("the ready loop runs only on a running node");
         let is_tick_due = ticks && clock >= core.next_tick();

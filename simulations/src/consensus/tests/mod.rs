@@ -8,3 +8,4 @@ mod leases;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod scenario;
+mod short_rounds;

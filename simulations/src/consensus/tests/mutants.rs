@@ -72,6 +72,7 @@ const HUNTS: &[MutantSearch] = &[
     core(Mutant::BatchAppend, Kind::Three, 150),
     core(Mutant::NonVoterLeads, Kind::Membership, 150),
     MutantSearch { adjust_plan: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
+    core(Mutant::JoinRound, Kind::Three, 300),
     core(Mutant::LeaseTooLong, Kind::Leases, 1500),
     MutantSearch { adjust_plan: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
     driver(Sabotage::ReuseIds, Kind::Three, 100),
