@@ -3,23 +3,21 @@
 use super::{File, Store};
 use crate::Error;
 use bytes::Bytes;
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fmt, fs};
 
 /// A directory, which the first write creates. Only its owner can read the files.
 #[derive(Debug)]
 pub struct Directory {
     root: PathBuf,
-    /// A counter that makes temporary file names unique, in case two writes of one file overlap.
-    writes: AtomicU64,
 }
 
 impl Directory {
     pub fn new(root: impl Into<PathBuf>) -> Directory {
-        Directory { root: root.into(), writes: AtomicU64::new(0) }
+        Directory { root: root.into() }
     }
 
     /// Runs `work` on a file's absolute path, on a thread that may block.
@@ -51,7 +49,8 @@ fn failure(verb: &str, path: &Path, why: &io::Error) -> String {
 #[async_trait::async_trait]
 impl Store for Directory {
     async fn put(&self, path: &str, data: Bytes) -> Result<(), Error> {
-        let suffix = format!("{}.partial", self.writes.fetch_add(1, Ordering::Relaxed));
+        // The name is random, because other tasks and other nodes may write the same file at the same time.
+        let suffix = format!("{:016x}.partial", RandomState::new().hash_one(path));
         self.run("write", path, move |path| {
             let temporary = path.with_extension(suffix);
             write(&temporary, path, &data).inspect_err(|_| _ = fs::remove_file(&temporary))
@@ -152,6 +151,18 @@ impl fmt::Display for Directory {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The archiver and the schedule each open the store, and both record a fork when they notice it.
+    #[tokio::test]
+    async fn writers_that_opened_the_store_separately_can_write_one_file_at_once() {
+        let folder = tempfile::tempdir().unwrap();
+        for _ in 0..20 {
+            let stores = [0; 4].map(|_| Directory::new(folder.path()));
+            let writes = stores.iter().map(|store| store.put("lost-writes/a/1-b", Bytes::from_static(b"text")));
+            futures::future::try_join_all(writes).await.unwrap();
+            assert_eq!(stores[0].get("lost-writes/a/1-b").await.unwrap().unwrap(), "text");
+        }
+    }
 
     #[tokio::test]
     async fn only_the_error_of_a_read_only_directory_names_the_setting_of_systemd() {

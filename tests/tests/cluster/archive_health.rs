@@ -145,6 +145,7 @@ async fn a_rolled_back_disk_is_an_error_that_names_the_restore_command_until_the
     let restored = cli::commons(["restore", "--data", &data, "--secret-file", &secret].into_iter().chain(command))?;
     ensure!(restored.code == Some(0), "{advice}: {restored:?}");
     check_balance(recovered.start().await?, "2").await?;
-    fs::remove_file(words().find(|word| word.contains("/lost-writes/")).context("no file is named")?)?;
+    let record = words().find(|word| word.contains("/lost-writes/")).context("no file is named")?;
+    fs::remove_file(record).with_context(|| format!("cannot delete {record}: {advice}"))?;
     doctor(&node, 0, "").await.map(drop)
 }
