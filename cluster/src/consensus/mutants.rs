@@ -83,6 +83,8 @@ pub enum Mutant {
     AnswerDuringChange,
     /// Answering a short round gives the leader a lease (Raft §5, §6).
     LeaseFromRequest,
+    /// A leader starts a second full round for a duplicated request (P26).
+    RepeatedRequests,
 }
 
 /// Declares `Mutants`, a set of the variants of an enum. This is a macro so that each crate's own feature `mutants`

@@ -39,6 +39,8 @@ pub(super) struct Reads {
     /// Reads whose index is known but not applied yet.
     pub(super) confirmed: BTreeMap<u64, Vec<Ticket>>,
     pub(super) rounds: u64,
+    /// The latest round of each replica and incarnation that has asked this leader for a full round.
+    pub(super) latest_requests: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The follower that a leader asks first in a short round.
     pub(super) preferred: Option<ReplicaId>,
     /// The leader's first round from this time on goes to both followers.

@@ -6,6 +6,7 @@ use super::mutants::Mutant;
 use super::read_queue::ReadRound;
 use super::replica::Replica;
 use super::settings::Settings;
+use raft::eraftpb as pb;
 use raft::{ReadState, StateRole};
 use std::time::Duration;
 use wire::ids::{Index, ReplicaId};
@@ -17,7 +18,30 @@ fn context(replica: ReplicaId, boot: u64, round: u64, settings: &Settings) -> Ve
     [replica.0, boot, round].iter().flat_map(|part| part.to_be_bytes()).collect()
 }
 
+/// The length of the part of a context that names the replica and its incarnation.
+const ORIGIN_BYTES: usize = 16;
+
 impl Replica {
+    /// Records a peer's request for a full round, and returns whether this leader has seen it or a later one.
+    ///
+    /// raft-rs would start a second round under the same context. A late answer to the first round would complete it,
+    /// and with it every round that began in between (P26).
+    pub(super) fn is_repeated_request(&mut self, request: &pb::Message, settings: &Settings) -> bool {
+        let mutants = settings.mutants;
+        let is_checked = !mutants.has(Mutant::RepeatedRequests) && !mutants.has(Mutant::RepeatedContexts);
+        if self.node.raft.state != StateRole::Leader || !is_checked {
+            return false;
+        }
+        let context = request.entries.first().map_or(&[][..], |entry| &entry.data[..]);
+        let (origin, round) = context.split_at(ORIGIN_BYTES.min(context.len()));
+        let latest = self.reads.latest_requests.entry(origin.to_vec()).or_default();
+        let is_repeated = round <= &latest[..];
+        if !is_repeated {
+            *latest = round.to_vec();
+        }
+        is_repeated
+    }
+
     /// Begins a round for all waiting reads, unless one is in flight or raft-rs would drop it.
     pub(super) fn start_round(&mut self, now: Duration, settings: &Settings) {
         let raft = &self.node.raft;

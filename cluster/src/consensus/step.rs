@@ -13,7 +13,7 @@ use protobuf::Message as _;
 use raft::StateRole;
 use raft::eraftpb as pb;
 use raft::eraftpb::MessageType::{
-    MsgAppend, MsgHeartbeat, MsgPropose, MsgRequestPreVote, MsgRequestVote, MsgSnapshot, MsgTimeoutNow,
+    MsgAppend, MsgHeartbeat, MsgPropose, MsgReadIndex, MsgRequestPreVote, MsgRequestVote, MsgSnapshot, MsgTimeoutNow,
     MsgTransferLeader,
 };
 use std::time::Duration;
@@ -68,6 +68,9 @@ impl Replica {
         }
         if self.can_answer_at_once(&message, settings) {
             self.answer_at_once(message, now, settings);
+            return Ok(());
+        }
+        if message.get_msg_type() == MsgReadIndex && self.is_repeated_request(&message, settings) {
             return Ok(());
         }
         self.check_rollback(&message)?;

@@ -4,7 +4,8 @@
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;
 use raft::eraftpb::MessageType::{
-    MsgAppend, MsgAppendResponse, MsgReadIndex, MsgReadIndexResp, MsgRequestVote, MsgRequestVoteResponse, MsgTimeoutNow,
+    MsgAppend, MsgAppendResponse, MsgHeartbeat, MsgReadIndex, MsgReadIndexResp, MsgRequestVote, MsgRequestVoteResponse,
+    MsgTimeoutNow,
 };
 use std::time::Duration;
 use wire::ids::{Index, ReplicaId};
@@ -92,6 +93,27 @@ fn a_read_needs_a_request_that_was_made_after_it_began() {
         let read = harness.read(3);
         harness.receive(&answer);
         harness.has_missed(3, read, written)
+    });
+}
+
+/// This is about full rounds. An answer to a follower's round arrives after a change of leader, and after a copy of the
+/// follower's request.
+#[test]
+fn a_duplicated_request_starts_no_second_round() {
+    assert_stale_only_with(Mutant::RepeatedRequests, 3, |harness| {
+        harness.read(3);
+        let mut request = harness.intercept(3);
+        request.log_term = 0;
+        harness.receive(&request);
+        harness.pass(1, 2, MsgHeartbeat);
+        harness.sync(2);
+        let late_answer = harness.intercept(2);
+        harness.run();
+        let written = harness.while_paused(&[1], |harness| harness.elect_and_write(2));
+        let read = harness.read(1);
+        harness.receive(&request);
+        harness.receive(&late_answer);
+        harness.has_missed(1, read, written)
     });
 }
 
