@@ -159,7 +159,7 @@ async fn a_visit_is_exported_with_http_attributes_and_the_route_that_its_code_na
     let parent = format!("00-{:032x}-00000000000000aa-01", 1);
     for (path, name, shown, route) in [
         ("orders/tea", "GET /orders/:id", "/orders/:id", Some("/orders/:id")),
-        ("reset/aB3xK9pQ", "GET function:shop", "/reset/*", None),
+        ("reset/aB3xK9pQ", "function.Visit", "/reset/*", None),
     ] {
         let reply = http.send("GET", &format!("/fn/{id}/{path}"), &[("traceparent", &parent)], b"").await?;
         assert_eq!((reply.code, reply.header("commons-route")), (201, None));

@@ -206,12 +206,12 @@ fn detail<'a>(span: &'a SpanInfo, wanted: &str) -> Option<&'a str> {
     span.attributes.iter().find(|(name, _)| name.as_str() == wanted).map(|(_, value)| value.as_str())
 }
 
-/// Names a visit by its method and its route, or else its app or function. Paths and made-up methods would give a
-/// collector too many names.
+/// Names a visit by its method and its route, if its code has named one. Other spans keep their released names, by which
+/// users' dashboards select them. Paths and made-up methods would give a collector too many names.
 fn name(span: &SpanInfo) -> String {
-    match (detail(span, "method"), detail(span, "route").or_else(|| detail(span, "target"))) {
-        (Some(method), Some(target)) if METHODS.contains(&method) => format!("{method} {target}"),
-        (Some(_), Some(target)) => format!("HTTP {target}"),
+    match (detail(span, "method"), detail(span, "route")) {
+        (Some(method), Some(route)) if METHODS.contains(&method) => format!("{method} {route}"),
+        (Some(_), Some(route)) => format!("HTTP {route}"),
         _ => span.name.clone(),
     }
 }
@@ -270,6 +270,22 @@ mod tests {
     fn retry_after_is_seconds_or_a_date() {
         let seconds = |value| retry_after(value, SystemTime::UNIX_EPOCH).map(|wait| wait.as_secs());
         assert_eq!(["7", "Thu, 01 Jan 1970 00:02:00 GMT", "soon"].map(seconds), [Some(7), Some(120), None]);
+    }
+
+    #[test]
+    fn a_visit_keeps_its_released_name_unless_its_code_names_a_route() {
+        for (method, route, expected) in [
+            ("GET", None, "app.Visit"),
+            ("GET", Some("/orders/:id"), "GET /orders/:id"),
+            ("BREW", Some("/orders/:id"), "HTTP /orders/:id"),
+        ] {
+            let details = [("method", method), ("target", "app:shop")].into_iter().chain(route.map(|it| ("route", it)));
+            let attributes = details.map(|(key, value)| (key.to_string(), value.to_string())).collect();
+            let visit = SpanInfo { name: "app.Visit".into(), attributes, ..Default::default() };
+            let exported = span(&visit, KIND_SERVER);
+            assert_eq!(exported["name"], expected);
+            assert!(exported["attributes"].as_array().unwrap().contains(&attribute("commons.target", "app:shop")));
+        }
     }
 
     #[test]
