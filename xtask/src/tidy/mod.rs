@@ -7,6 +7,7 @@ mod build;
 mod citations;
 mod cycles;
 mod error_text;
+mod exceptions;
 mod gates;
 mod guides;
 mod layers;
@@ -62,6 +63,7 @@ const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     links::resolve,
     guides::written_for_readers,
     citations::resolve,
+    exceptions::documented,
 ];
 
 pub fn run(_: &[String]) -> Result<()> {
