@@ -39,6 +39,8 @@ enum Access {
     Owned,
     Signed,
     Upload,
+    /// An upload whose pieces may be sent before the earlier ones are stored.
+    PipelinedUpload,
 }
 
 impl Route {
@@ -65,6 +67,13 @@ impl Route {
         Route { name, access: Access::Upload, unsigned_params: &[] }
     }
 
+    /// Works like [`Route::upload`], but several pieces may be in flight. The endpoint must refuse a piece that leaves a
+    /// gap, as [`Tx::upload`](crate::Tx::upload) does.
+    #[doc(hidden)]
+    pub const fn pipelined_upload(name: &'static str) -> Route {
+        Route { name, access: Access::PipelinedUpload, unsigned_params: &[] }
+    }
+
     /// Lets these query parameters of a signed link reach the service. The signature does not cover them, so whoever
     /// holds the link can choose their values.
     pub const fn with_unsigned_params(self, names: &'static [&'static str]) -> Route {
@@ -78,12 +87,17 @@ impl Route {
 
     /// Returns whether the route takes `PUT` instead of `GET`.
     pub fn is_upload(&self) -> bool {
-        self.access == Access::Upload
+        matches!(self.access, Access::Upload | Access::PipelinedUpload)
+    }
+
+    #[doc(hidden)]
+    pub fn is_pipelined(&self) -> bool {
+        self.access == Access::PipelinedUpload
     }
 
     /// Returns whether the route's links carry a signature.
     pub fn is_signed(&self) -> bool {
-        matches!(self.access, Access::Signed | Access::Upload)
+        self.access == Access::Signed || self.is_upload()
     }
 }
 

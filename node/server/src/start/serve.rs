@@ -84,6 +84,7 @@ pub fn start_cache_sweeps(node: &Assembled) -> JoinSet<()> {
     let (cache, mut tasks) = (memory_pool(node).cache(), JoinSet::<()>::new());
     tasks.spawn(async move {
         loop {
+            // tidy: sleep because the sweep is periodic
             tokio::time::sleep(ContentCache::SWEEP_INTERVAL).await;
             cache.sweep();
         }

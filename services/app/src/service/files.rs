@@ -1,6 +1,6 @@
 //! Serves static files, with validators, byte ranges and compression, and the redirects of `app.toml`.
 
-use super::lookup::{self, INDEX, NOT_FOUND_PAGE, Target};
+use super::lookup::{self, INDEX, NOT_FOUND_PAGE, Target, header};
 use super::{caching, earlier, queries, rules};
 use crate::api::*;
 use sdk::blob::PIECE_BYTES;
@@ -100,8 +100,7 @@ async fn send(
     };
     let (at, bytes) = (file.at + range.start, range.end - range.start);
     let response = HttpResponse::default().status(status).headers(headers);
-    // `HEAD` gets a span, from which the node takes the length without reading the content.
-    if bytes <= PIECE_BYTES as u64 && request.method != "HEAD" {
+    if bytes <= PIECE_BYTES as u64 {
         let body = match file.bytes <= PIECE_BYTES as u64 {
             true => read_cached(cx, loaded, &file).await?.content.0[range.start as usize..range.end as usize].to_vec(),
             false => queries::read(cx, loaded, at, bytes).await?,
@@ -143,10 +142,6 @@ fn parse_range(text: &str, size: u64) -> Option<Range<u64>> {
             (first <= last).then(|| first..last.saturating_add(1).min(size))
         }
     }
-}
-
-pub fn header<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
-    request.headers.iter().find(|header| header.name == name).map(|header| header.value.as_str())
 }
 
 fn plain(status: u16, text: &str, mut headers: Vec<Header>) -> HttpResponse {

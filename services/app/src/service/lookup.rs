@@ -1,6 +1,6 @@
 //! Finds the version of an app that is in use, and the static file that answers a request.
 
-use super::{files, queries, rules};
+use super::{queries, rules};
 use crate::api::*;
 use percent_encoding::percent_decode_str;
 use sdk::Format;
@@ -30,6 +30,10 @@ impl<'a> Target<'a> {
     }
 }
 
+pub fn header<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
+    request.headers.iter().find(|header| header.name == name).map(|header| header.value.as_str())
+}
+
 /// Returns whether a static file can answer the request's method.
 pub fn can_get_file(request: &HttpRequest) -> bool {
     matches!(request.method.as_str(), "GET" | "HEAD")
@@ -38,7 +42,7 @@ pub fn can_get_file(request: &HttpRequest) -> bool {
 /// Returns the app with the file that answers `request`, if it has one.
 pub async fn find(cx: &Cx, name: &str, request: &HttpRequest) -> Result<LoadedFile> {
     let path = Target::of(request).path;
-    let is_navigation = files::header(request, "accept").is_some_and(|accept| accept.contains("text/html"));
+    let is_navigation = header(request, "accept").is_some_and(|accept| accept.contains("text/html"));
     // Gate: one query for a site's page.
     if cx.is_active(Format::V7) && can_get_file(request) && path.len() <= PATH_BYTES_MAX {
         return inner::call(cx, LoadFileRequest { name: name.into(), path: path.into_owned(), is_navigation }).await;

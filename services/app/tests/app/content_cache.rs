@@ -56,14 +56,14 @@ fn a_304_reads_no_content_even_if_the_page_is_not_cached() {
 }
 
 #[test]
-fn a_head_request_gets_the_length_and_headers_without_reading_content() {
+fn a_head_request_is_answered_from_the_cache_like_a_get() {
     let (sandbox, recorder) = site("home");
     let mut head = request("/", &[]);
     head.request.method = "HEAD".into();
+    let page = get(&sandbox, "/", &[]);
     let response = block_on(recorder.handle(head)).unwrap();
     assert_eq!(recorder.take_steps(), HIT);
-    assert_eq!(response.headers, get(&sandbox, "/", &[]).headers);
-    assert_eq!(response.stored.unwrap().bytes, 4);
+    assert_eq!(response, page);
 }
 
 #[test]

@@ -2,11 +2,13 @@
 
 use super::edit::{Edit, check_inline};
 use crate::api::*;
+use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
 use service_support_memory::ContentCache;
 use service_support_picture::{Format, Kind, WorkMemory};
+use std::sync::Arc;
 use std::time::Duration;
 
 pub static IMAGES: Route = Route::owned("images");
@@ -126,7 +128,18 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let part = format!("variant {}x{} {:?} {format:?}", req.w, req.h, req.fit);
     let make = || make_variant(cx, &req.name, &first, edit, format);
     let made = ContentCache::of(cx).get_or_load(cx, &first.etag, part, make).await?;
-    Ok(Served::clone(&made).cached(first.max_age))
+    // Many visitors can ask for a cached variant at once, so each gets a piece at a time. Any other variant is returned
+    // whole, because each piece would compute it again.
+    let served = Arc::try_unwrap(made).unwrap_or_else(|cached| piece_of(&cached, req.at));
+    Ok(served.cached(first.max_age))
+}
+
+fn piece_of(whole: &Served, at: i64) -> Served {
+    let at = at.unsigned_abs().min(whole.size);
+    let rest = &whole.content.0[at as usize..];
+    let content = Bytes(rest[..rest.len().min(PIECE_BYTES)].to_vec());
+    let (content_type, etag) = (whole.content_type.clone(), whole.etag.clone());
+    Served { content_type, etag, size: whole.size, at, content, ..Served::default() }
 }
 
 /// Reads the picture and applies `edit`. It fails unless every piece belongs to the picture that `first` describes.

@@ -56,6 +56,21 @@ fn a_repeated_or_revalidated_thumbnail_takes_one_query_and_computes_nothing() {
 }
 
 #[test]
+fn a_large_variant_is_computed_once_and_served_in_pieces() {
+    use rand::{Rng, SeedableRng};
+    let (sandbox, recorder) = start();
+    let random = std::sync::Mutex::new(rand::rngs::StdRng::seed_from_u64(1));
+    let noise = Picture::from_fn(300, 300, &|_, _| random.lock().unwrap().random());
+    sandbox.call(UploadRequest { file: Bytes(noise.encode(Format::Png, 75).unwrap()), ..plain(RED) }).unwrap();
+    let (first, _) = visit(&recorder, thumbnail(300));
+    assert_eq!(first.content.0.len(), sdk::blob::PIECE_BYTES);
+    let (rest, is_computed) = visit(&recorder, ServeRequest { at: first.content.0.len() as i64, ..thumbnail(300) });
+    let whole = Served::content("image/png", [first.content.0, rest.content.0].concat());
+    assert!(!is_computed);
+    assert_eq!((&first.etag, &rest.etag, first.size), (&whole.etag, &whole.etag, whole.size));
+}
+
+#[test]
 fn each_edit_has_its_own_entry() {
     let (sandbox, recorder) = start();
     sandbox.call(plain(RED)).unwrap();

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 pub static SPACE: Route = Route::owned("space");
 pub static DOWNLOAD: Route = Route::signed("download");
-pub static UPLOAD: Route = Route::upload("upload");
+pub static UPLOAD: Route = Route::pipelined_upload("upload");
 
 const DEFAULT_LINK_SECS: u64 = 300;
 

@@ -91,8 +91,8 @@ impl ContentCache {
     /// Returns what the calling account has cached for `digest` and `part`, or else runs `load` and caches its result.
     ///
     /// `part` says what is made from the stored content, such as an edit or a span. `load` must fail if the content that
-    /// it reads no longer has this digest. Concurrent misses share one load. If that load fails or is cancelled, the
-    /// next waiting request runs its own.
+    /// it reads no longer has this digest. Concurrent misses share one load. If that load fails, is cancelled or does not
+    /// fit into the cache, the next waiting request runs its own. A result that is not cached has no other reference.
     pub async fn get_or_load<F: Future<Output = Result<Served>>>(
         &self,
         cx: &Cx,
@@ -113,8 +113,8 @@ impl ContentCache {
         let mut loaded = Box::pin(load()).await?;
         loaded.content.0.shrink_to_fit();
         let content = Arc::new(loaded);
-        lock(&self.0).insert(miss.key.clone(), content.clone());
-        *slot = Some(content.clone());
+        let is_cached = lock(&self.0).insert(miss.key.clone(), content.clone());
+        *slot = is_cached.then(|| content.clone());
         Ok(content)
     }
 
@@ -150,15 +150,17 @@ impl ContentCache {
 
 impl State {
     /// Adds an entry, unless it would displace more than a quarter of a full cache or the pool has no room for it.
-    fn insert(&mut self, key: Key, content: Arc<Served>) {
+    /// Returns whether it was added.
+    fn insert(&mut self, key: Key, content: Arc<Served>) -> bool {
         let key_bytes = key.account.len() + key.digest.len() + key.part.len();
         let bytes = (content.content.0.len() + key_bytes + ENTRY_OVERHEAD_BYTES) as u64;
         if bytes > self.bytes_max / 4 || bytes > self.room_bytes {
-            return;
+            return false;
         }
         let replaced = self.entries.put(key, Entry { content, bytes, last_used: self.sweeps });
         self.bytes = self.bytes + bytes - replaced.map_or(0, |entry| entry.bytes);
         self.evict_excess();
+        true
     }
 
     fn evict_excess(&mut self) {

@@ -157,17 +157,26 @@ impl FileTarget {
     ) -> Result<R::Response, Error> {
         let deadline = Instant::now() + PART_TIMEOUT;
         loop {
-            match self.enter::<R>(ingress, body.clone(), id.clone(), deadline).await {
-                Ok((_, IngressResponse::Reply(reply) | IngressResponse::Stale(reply))) => {
-                    return wire::endpoint::decode(&reply);
-                }
-                Ok((resolved, IngressResponse::Items(_))) => {
-                    return Err(reasons::BAD_BODY.refuse("expected a single reply, but got a stream").at(&resolved.id));
-                }
+            match self.attempt::<R>(ingress, body.clone(), id.clone(), deadline).await {
                 Err(error) if is_transient(&error) && Instant::now() < deadline => {
                     tokio::time::sleep_until((Instant::now() + RETRY_DELAY).into()).await;
                 }
-                Err(error) => return Err(error),
+                result => return result,
+            }
+        }
+    }
+
+    async fn attempt<R: wire::Request>(
+        &self,
+        ingress: &IngressState,
+        body: Bytes,
+        id: RequestId,
+        deadline: Instant,
+    ) -> Result<R::Response, Error> {
+        match self.enter::<R>(ingress, body, id, deadline).await? {
+            (_, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => wire::endpoint::decode(&reply),
+            (resolved, IngressResponse::Items(_)) => {
+                Err(reasons::BAD_BODY.refuse("expected a single reply, but got a stream").at(&resolved.id))
             }
         }
     }

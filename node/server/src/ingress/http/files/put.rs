@@ -2,7 +2,7 @@
 
 use super::pieces::Pieces;
 use super::window::{self, Destination};
-use super::{Conditions, FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
+use super::{Conditions, FileTarget, PART_TIMEOUT, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
 use crate::ingress::IngressState;
 use crate::ingress::http::reply;
 use crate::limiter::Counted;
@@ -15,7 +15,7 @@ use sdk::blob::WRONG_PLACE;
 use service_file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Request};
@@ -159,6 +159,15 @@ impl Destination for Upload {
 
     fn encode(&self, at: i64, content: Vec<u8>) -> Result<Bytes, Error> {
         Ok(wire::endpoint::encode(&UploadRequest { at, content: wire::Bytes(content), ..self.request() })?.into())
+    }
+
+    fn refuses_gaps(&self) -> bool {
+        true
+    }
+
+    async fn try_store(&self, request: Bytes) -> Result<UploadResponse, Error> {
+        let deadline = Instant::now() + PART_TIMEOUT;
+        self.target.attempt::<UploadRequest>(&self.ingress, request, RequestId::None, deadline).await
     }
 
     async fn store(&self, request: Bytes) -> Result<UploadResponse, Error> {

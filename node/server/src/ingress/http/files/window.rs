@@ -3,11 +3,10 @@
 //! The window is the pieces that have been read and are not confirmed yet. A service accepts pieces only in order, so
 //! it refuses one that overtakes another. That piece and all later ones are then sent again.
 
-use super::is_transient;
 use super::pieces::Pieces;
-use crate::limiter::{AdmissionLimiter, Permit};
+use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, FutureExt};
 use futures::stream::{FuturesOrdered, StreamExt};
 use sdk::blob::PIECE_BYTES;
 use std::collections::VecDeque;
@@ -16,6 +15,9 @@ use wire::Error;
 
 /// The most pieces in flight.
 const WIDTH_MAX: usize = 8;
+/// The pieces in flight that the uploads of a node share, so that they leave their accounts' quotas to other calls. Each
+/// upload can always have one.
+const SHARED_PIECES: usize = 32;
 
 /// The endpoint that stores an upload's pieces.
 pub trait Destination: Sync {
@@ -23,6 +25,12 @@ pub trait Destination: Sync {
 
     /// Returns the request that stores `content` at the offset `at`.
     fn encode(&self, at: i64, content: Vec<u8>) -> Result<Bytes, Error>;
+
+    /// Returns whether the endpoint refuses a piece that leaves a gap. Otherwise it gets one piece at a time.
+    fn refuses_gaps(&self) -> bool;
+
+    /// Sends such a request once.
+    fn try_store(&self, request: Bytes) -> impl Future<Output = Result<Self::Reply, Error>> + Send;
 
     /// Sends such a request, and retries temporary errors.
     fn store(&self, request: Bytes) -> impl Future<Output = Result<Self::Reply, Error>> + Send;
@@ -54,6 +62,7 @@ struct Window<'a, D: Destination> {
     /// The calls for the first pieces of `unconfirmed`.
     calls: FuturesOrdered<BoxFuture<'a, Result<D::Reply, Error>>>,
     width: usize,
+    width_max: usize,
     latest_reply: Option<D::Reply>,
 }
 
@@ -70,6 +79,7 @@ pub async fn store_all_but_last<D: Destination>(
         unconfirmed: VecDeque::new(),
         calls: FuturesOrdered::new(),
         width: 1,
+        width_max: if destination.refuses_gaps() { WIDTH_MAX } else { 1 },
         latest_reply: None,
     };
     let last = loop {
@@ -99,9 +109,10 @@ impl<D: Destination> Window<'_, D> {
     /// Returns the memory for another piece, if the window and the node have room for it. The limit on uploads already
     /// allows for one piece.
     fn room(&self, gate: &Arc<AdmissionLimiter>) -> Option<Permit> {
+        let share = SHARED_PIECES / gate.inside(Counted::Upload).max(1);
         match self.unconfirmed.len() {
             0 => Some(gate.arriving()),
-            held if held < self.width => gate.spare(PIECE_BYTES),
+            held if held < self.width.min(share) => gate.spare(PIECE_BYTES),
             _ => None,
         }
     }
@@ -110,7 +121,13 @@ impl<D: Destination> Window<'_, D> {
     fn send(&mut self) {
         for piece in self.unconfirmed.iter_mut().take(self.width).skip(self.calls.len()) {
             piece.was_early = !self.calls.is_empty();
-            self.calls.push_back(Box::pin(self.destination.store(piece.request.clone())));
+            let (destination, request) = (self.destination, piece.request.clone());
+            let call = if piece.was_early {
+                destination.try_store(request).boxed()
+            } else {
+                destination.store(request).boxed()
+            };
+            self.calls.push_back(call);
         }
     }
 
@@ -122,15 +139,19 @@ impl<D: Destination> Window<'_, D> {
                 // The window stays narrow while the upload has further content from an earlier request. That may be
                 // another file, to which nothing must be appended before all of it has been compared with this one.
                 if D::received(&reply) == piece.end {
-                    self.width = WIDTH_MAX.min(self.width + 1);
+                    self.width = self.width_max.min(self.width + 1);
                 }
                 self.unconfirmed.pop_front();
                 self.latest_reply = Some(reply);
             }
-            Err(error) if piece.was_early && !is_transient(&error) => {
+            Err(error) if piece.was_early => {
                 // The later calls must end before their pieces are sent again, so that they hold no uncounted memory.
                 while self.calls.next().await.is_some() {}
                 self.width = self.width.div_ceil(2);
+                // Pieces that are refused would use up a quota, so the window does not grow again.
+                if error.code == 429 {
+                    (self.width, self.width_max) = (1, 1);
+                }
             }
             Err(error) => return Err(error),
         }

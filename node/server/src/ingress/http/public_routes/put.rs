@@ -1,7 +1,7 @@
 //! Accepts an upload to a signed URL, in one `PUT` or in several. It uses the same headers as
 //! [`files`](crate::ingress::http::files).
 
-use super::{RouteCall, value};
+use super::{Reading, RouteCall, value};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::http::files::pieces::Pieces;
 use crate::ingress::http::files::window::{self, Destination};
@@ -41,6 +41,14 @@ impl Destination for RouteCall {
         let mut visit = self.visit.clone();
         (visit.at, visit.content) = (at, content);
         Ok((self.found.routed.request)(&visit)?.into())
+    }
+
+    fn refuses_gaps(&self) -> bool {
+        self.found.routed.route.is_pipelined()
+    }
+
+    async fn try_store(&self, request: Bytes) -> Result<Served, Error> {
+        self.attempt(request, RequestId::None, DEADLINE_DEFAULT, Reading::Linearizable).await
     }
 
     async fn store(&self, request: Bytes) -> Result<Served, Error> {

@@ -17,6 +17,8 @@ struct Fate {
     delay_ms: u64,
     loses_call: bool,
     loses_reply: bool,
+    /// The account's limit on calls in flight.
+    quota: Option<usize>,
 }
 
 struct Network {
@@ -24,6 +26,7 @@ struct Network {
     fate: Box<dyn Fn() -> Fate + Send + Sync>,
     in_flight: AtomicUsize,
     most_in_flight: AtomicUsize,
+    over_quota: AtomicUsize,
 }
 
 struct Through(Arc<Network>);
@@ -36,11 +39,17 @@ impl Dispatch for Through {
                 return network.files.answer(call);
             }
             let (fate, lost) = ((network.fate)(), || Err(reasons::NO_LEADER.refuse("lost")));
+            if fate.quota.is_some_and(|quota| network.in_flight.load(Relaxed) >= quota) {
+                network.over_quota.fetch_add(1, Relaxed);
+                return Err(reasons::OVERLOADED.refuse("too many calls"));
+            }
             network.most_in_flight.fetch_max(network.in_flight.fetch_add(1, Relaxed) + 1, Relaxed);
+            // tidy: sleep because the clock is paused, and this is the delay of the network
             tokio::time::sleep(Duration::from_millis(fate.delay_ms)).await;
             // The sandbox keeps no request ids here, so it could not repeat the reply of a last piece.
             let may_lose_reply = call.request_id == wire::rpc::RequestId::None;
             let answer = if fate.loses_call { lost() } else { network.files.answer(call) };
+            // tidy: sleep because the clock is paused, and this is the time of a commit
             tokio::time::sleep(Duration::from_millis(10)).await;
             network.in_flight.fetch_sub(1, Relaxed);
             if fate.loses_reply && may_lose_reply { lost() } else { answer }
@@ -50,7 +59,8 @@ impl Dispatch for Through {
 
 fn node(bounds: Bounds, fate: impl Fn() -> Fate + Send + Sync + 'static) -> (Arc<IngressState>, Arc<Network>) {
     let (files, fate) = (Files(Sandbox::new(file::service())), Box::new(fate));
-    let network = Arc::new(Network { files, fate, in_flight: 0.into(), most_in_flight: 0.into() });
+    let network =
+        Arc::new(Network { files, fate, in_flight: 0.into(), most_in_flight: 0.into(), over_quota: 0.into() });
     let ingress = ingress(Fake::echo(), |ingress| {
         ingress.catalogue = Catalogue::new(&[file::service()]);
         ingress.dispatch = Arc::new(Through(network.clone()));
@@ -80,13 +90,21 @@ async fn eight_pieces_are_in_flight_unless_the_node_is_short_of_memory() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_upload_that_has_reached_a_quota_sends_one_piece_at_a_time() {
+    let (ingress, network) = node(Bounds::default(), || Fate { quota: Some(2), ..Fate::default() });
+    assert_eq!(send(&ingress, "PUT", PATH, &[], marked(0..24)).await.0, 200);
+    assert!((1..8).contains(&network.over_quota.load(Relaxed)));
+    assert!(send(&ingress, "GET", PATH, &[], "").await.2 == marked(0..24));
+}
+
+#[tokio::test(start_paused = true)]
 async fn pieces_that_are_reordered_or_lost_still_make_the_whole_file() {
     for seed in 0..8 {
         let random = Mutex::new(StdRng::seed_from_u64(seed));
         let (ingress, network) = node(Bounds::default(), move || {
             let mut random = random.lock().unwrap();
             let (loses_call, loses_reply) = (random.random_ratio(1, 16), random.random_ratio(1, 16));
-            Fate { delay_ms: random.random_range(0..3), loses_call, loses_reply }
+            Fate { delay_ms: random.random_range(0..3), loses_call, loses_reply, quota: None }
         });
         let (code, _, reply) = send(&ingress, "PUT", PATH, &[], marked(0..12)).await;
         assert_eq!(code, 200, "seed {seed}: {}", String::from_utf8_lossy(&reply));
