@@ -1,17 +1,19 @@
 //! The command-line arguments of the benchmark.
 
 use crate::cases::CASES;
-use crate::{figures, scale};
+use crate::{figures, scale, vectors};
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate and workerd on this machine
+const ONLY_WHEN_NAMED: &[&str] = &["dbimport", "dbref", "dbsize", "actorsize", "vectorhnsw"];
+
+/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate, workerd and nginx on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize` and `actorsize`
-    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(figures::NAMES).copied()).chain(["curves"])))]
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `actorsize` and `vectorhnsw`
+    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(vectors::NAMES).chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
     #[arg(long)]
@@ -23,7 +25,8 @@ pub struct Args {
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
     /// The number of keys on the large node of `flat`, `curves`, `dbimport` and `dbsize`; `size` uses half as many, at most a million, and
-    /// `tenfold` a tenth; `restore` scales its data by the same factor; `actorsize` creates as many actors, at most a million
+    /// `tenfold` a tenth; `restore` scales its data by the same factor; `actorsize` creates as many actors, at most a million;
+    /// the record and vector cases store as many records, at most 100,000
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
     /// Worker counts to use instead of each case's own, such as 1,16,64
@@ -51,8 +54,16 @@ pub struct Args {
     #[arg(long, requires = "before")]
     pub released: bool,
     /// In the `db` record cases, use a table in a database instead of a standalone table
-    #[arg(long)]
+    #[arg(long, default_value_if("edition", "true", "true"))]
     pub database: bool,
+    /// Put the databases and the code of the measured build under edition 2027, but not those of the `--before` build.
+    /// It implies `--database` for both
+    #[arg(long)]
+    pub edition: bool,
+    /// The vectors of the cases `vector`, `vectorfilter` and `vectorhnsw`, which `cargo xtask bench` makes and passes.
+    /// Without them, these cases are left out
+    #[arg(long, value_name = "FILE")]
+    pub embeddings: Option<PathBuf>,
     /// Start the comparisons of writes on empty stores, which saves the time to write every key once
     #[arg(long = "no-preload", action = clap::ArgAction::SetFalse)]
     pub preload: bool,
@@ -70,7 +81,7 @@ pub struct Args {
 
 impl Args {
     pub fn has(&self, id: &str) -> bool {
-        (self.ids.is_empty() && !["dbimport", "dbref", "dbsize", "actorsize"].contains(&id)) || self.names(id)
+        (self.ids.is_empty() && !ONLY_WHEN_NAMED.contains(&id)) || self.names(id)
     }
 
     pub fn names(&self, id: &str) -> bool {
@@ -97,6 +108,7 @@ mod tests {
         let args = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
         assert!(args.has("w1") && !args.has("w3") && args.preload && args.caps);
         assert_eq!((args.round.as_millis(), args.rounds, args.writers), (500, 3, Some(vec![1, 64])));
+        assert!(!args.database && parsed("dbget --edition").unwrap().database);
         for wrong in ["reads", "--seconds", "--seconds 0", "--writers 0", "--rate 0"] {
             assert!(parsed(wrong).is_err(), "{wrong}");
         }

@@ -1,8 +1,9 @@
 //! The table of comparisons. A case may have a floor (the lowest acceptable value) and a goal for its throughput ratio.
 //! Cases without them are only informative.
 
-use crate::load::{Function, KEYS, RecordCall, VALUE_BYTES, Work};
+use crate::load::{Content, Function, KEYS, RecordCall, VALUE_BYTES, Work};
 use crate::stores::Kind::{self, *};
+use crate::stores::trio::Role;
 
 /// A comparison of two sides, which run in alternation for each worker count.
 pub struct Case {
@@ -45,6 +46,16 @@ const fn case(id: &'static str, what: &'static str, ours: Kind, theirs: Kind, wo
 /// access rule.
 const fn records(id: &'static str, what: &'static str, call: RecordCall) -> Case {
     case(id, what, Records { is_end_user: true }, Records { is_end_user: false }, Work::Records(call)).by(&[32])
+}
+
+/// Compares Commons with nginx, which has the same bytes.
+const fn web(id: &'static str, what: &'static str, content: Content, work: Work) -> Case {
+    case(id, what, Web(content), Nginx(content), work).by(&[4])
+}
+
+/// Compares the transfer of one file through a follower with the same in a cluster without delays.
+const fn far(id: &'static str, what: &'static str, work: Work) -> Case {
+    case(id, what, FileOnFollower { round_trip_ms: 30 }, FileOnFollower { round_trip_ms: 0 }, work).by(&[1])
 }
 
 impl Case {
@@ -103,6 +114,20 @@ pub const CASES: &[Case] = &[
     )
     .by(&[8])
     .aim_cpu(0.1, 0.04),
+    case(
+        "follower",
+        "records by id on a follower, 3 nodes",
+        RecordsOn(Role::Follower),
+        RecordsOn(Role::Leader),
+        Work::Records(RecordCall::Get),
+    )
+    .by(&[1]),
+    web("thumbnail", "a repeated thumbnail", Content::Thumbnail, Work::Download),
+    web("site", "a site's page of 4 KB", Content::Page, Work::Download).by(&[16]),
+    web("download", "downloads of 8 MiB", Content::File, Work::Download),
+    web("upload", "uploads of 8 MiB", Content::File, Work::Upload),
+    far("downloadfar", "downloads of 8 MiB, 3 nodes 30 ms apart", Work::Download),
+    far("uploadfar", "uploads of 8 MiB, 3 nodes 30 ms apart", Work::Upload),
     case("functions", "a trivial function", Functions, Workerd, TRIVIAL).by(&[16]).aim_cpu(0.5, 0.25),
     Case {
         ours: (Scripts, Work::Invoke),

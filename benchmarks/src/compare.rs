@@ -6,7 +6,7 @@ use crate::load::{self, Load, Round, Work};
 use crate::machine::{self, CpuTime};
 use crate::processes::until;
 use crate::report::Comparison;
-use crate::stores::{self, Store};
+use crate::stores::{self, Kind, Store};
 use anyhow::{Context, Result};
 use std::time::{Duration, Instant};
 
@@ -43,8 +43,7 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
     let mut compared = Vec::new();
     for &workers in args.writers.as_deref().unwrap_or(case.workers) {
         let mut rounds = [Vec::new(), Vec::new()];
-        // The sides take turns to go first, so that leftover work from the previous round affects both.
-        for side in (0..if case.is_long { 1 } else { args.rounds }).flat_map(|round| [round % 2, (round + 1) % 2]) {
+        for side in turns(if case.is_long { 1 } else { args.rounds }) {
             let (store, work) = &sides[side];
             let load = Load { work: *work, workers, length: args.round, rate: args.rate };
             let round =
@@ -55,7 +54,7 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
             if args.released { case.target_over_release } else { case.target.filter(|_| args.before.is_none()) };
         let target = target.filter(|_| args.rate.is_none());
         let cpu_target = case.cpu_over_release.filter(|_| args.released && args.rate.is_none());
-        let ranked = theirs.0 != stores::Kind::JetStream;
+        let ranked = !matches!(theirs, (Kind::JetStream, _) | (Kind::Nginx(_), Work::Upload));
         compared.push(Comparison {
             id: case.id,
             what: case.what,
@@ -70,15 +69,26 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
     Ok(compared)
 }
 
-/// Runs a round of one store on an otherwise idle machine. If other processes disturb every attempt, it returns the
-/// result of the least disturbed attempt.
+/// Returns the side that runs in each turn. The sides take turns to go first, so that leftover work from the previous
+/// round affects both.
+pub fn turns(rounds: usize) -> impl Iterator<Item = usize> {
+    (0..rounds).flat_map(|round| [round % 2, (round + 1) % 2])
+}
+
+/// Runs a round of one store on an otherwise idle machine.
 pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
+    undisturbed(bench, async || store.round(bench, load).await.with_context(|| format!("{load:?}"))).await
+}
+
+/// Runs a round on an otherwise idle machine. If other processes disturb every attempt, it returns the result of the
+/// least disturbed attempt.
+pub async fn undisturbed(bench: &Bench, attempt: impl AsyncFn() -> Result<Round>) -> Result<Round> {
     let mut best: Option<Round> = None;
     for _ in 0..if bench.args.busy { 1 } else { TRIES } {
         if !bench.args.busy {
             quiet().await?;
         }
-        let round = store.round(bench, load).await.with_context(|| format!("{load:?}"))?;
+        let round = attempt().await?;
         if best.is_none_or(|best| round.others < best.others) {
             best = Some(round);
         }

@@ -49,9 +49,10 @@ mod stall;
 mod steps;
 mod stores;
 mod timers;
+mod vectors;
 mod worker;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use report::{Comparison, Figure};
 use serde_json::json;
@@ -72,6 +73,9 @@ async fn main() -> Result<()> {
         return worker::serve(flag, node, concurrency.parse()?).await;
     }
     let args = args::Args::parse();
+    // The two builds are told apart by their paths.
+    let is_one_path = args.before == Some(stores::binary()?);
+    ensure!(!(args.edition && is_one_path), "to compare the editions of one build, give `--before` a link to it");
     let scratch = processes::ScratchDir::new(&args.data)?;
     let bench = Bench { device: disk::Device::of(scratch.path())?, scratch, args };
     let fsync = disk::probe(bench.scratch.path()).context("cannot measure the disk")?;
@@ -80,7 +84,7 @@ async fn main() -> Result<()> {
     if let Some(folder) = &bench.args.profile {
         return profile::run(&bench, folder).await;
     }
-    if cases::CASES.iter().map(|case| &case.id).chain(scale::NAMES).any(|id| bench.args.has(id)) {
+    if cases::CASES.iter().map(|case| &case.id).chain(scale::NAMES).chain(vectors::NAMES).any(|id| bench.args.has(id)) {
         println!("\n{}", Comparison::HEAD);
     }
     let mut compared = Vec::new();
@@ -91,7 +95,10 @@ async fn main() -> Result<()> {
     }
     let (scaled, mut figures) = scale::run(&bench).await.context("scaling")?;
     compared.extend(scaled.into_iter().inspect(|of| println!("{}", of.line())));
-    if scale::NAMES.iter().chain(figures::NAMES).any(|name| bench.args.has(name)) {
+    let (searched, search_figures) = vectors::run(&bench).await.context("vectors")?;
+    compared.extend(searched.into_iter().inspect(|of| println!("{}", of.line())));
+    figures.extend(search_figures);
+    if scale::NAMES.iter().chain(vectors::NAMES).chain(figures::NAMES).any(|name| bench.args.has(name)) {
         println!("\n{}", Figure::HEAD);
     }
     figures.iter().for_each(|of| println!("{}", of.line()));

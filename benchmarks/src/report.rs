@@ -42,6 +42,12 @@ impl Comparison {
         self.rounds.each_ref().map(|rounds| median(rounds.iter().map(of).collect()))
     }
 
+    /// Returns the median throughputs. Only low ones, such as those of large files, keep decimals.
+    fn rates(&self) -> [f64; 2] {
+        self.medians(|round| round.commands_per_second)
+            .map(|rate| if rate < 100.0 { rounded(rate) } else { rate.round() })
+    }
+
     /// Returns the ratio of the median throughputs, and its spread: the range of the per-round ratios, as a fraction of
     /// that ratio.
     fn ratio(&self) -> Option<(f64, f64)> {
@@ -62,20 +68,18 @@ impl Comparison {
 
     pub fn line(&self) -> String {
         let Comparison { id, what, workers, peer, .. } = self;
-        let [ours, theirs] = self.medians(|round| round.commands_per_second);
+        let [ours, theirs] = self.rates();
         let p99 = self.medians(|round| round.p99.as_secs_f64()).map(|s| format!("{:.1}", s * 1e3)).join(" : ");
         let cpu = self.medians(|round| round.store.as_secs_f64()).map(|s| format!("{:.0}", s * 1e6)).join(" : ");
         let (ratio, verdict) = match self.ratio() {
             Some((ratio, spread)) => (format!("{ratio:.2} ± {:.0} %", spread * 50.0), self.verdict(ratio)),
             None => (String::new(), "not ranked: the peer does not fsync".into()),
         };
-        format!(
-            "| {id} | {what} | {workers} | {peer} | {ours:.0} | {theirs:.0} | {ratio} | {p99} | {cpu} | {verdict} |"
-        )
+        format!("| {id} | {what} | {workers} | {peer} | {ours} | {theirs} | {ratio} | {p99} | {cpu} | {verdict} |")
     }
 
     pub fn json(&self) -> Value {
-        let [ours, theirs] = self.medians(|round| round.commands_per_second.round());
+        let [ours, theirs] = self.rates();
         let (ratio, spread) = self.ratio().map(|(ratio, spread)| (rounded(ratio), rounded(spread))).unzip();
         json!({
             "id": self.id, "writers": self.workers, "ours": ours, "peer": self.peer, "theirs": theirs, "ratio": ratio, "spread": spread,

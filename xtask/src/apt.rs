@@ -48,7 +48,7 @@ pub const NPM: Package = Package { name: "npm", why: "installs those clients", p
 pub const JQ: Package = Package { name: "jq", why: "is used by the manual's examples", present: || on_path("jq") };
 pub const NGINX: Package = Package {
     name: "nginx-light",
-    why: "is the proxy that streams are tested behind",
+    why: "is the proxy that streams are tested behind, and is benchmarked against Commons",
     present: || on_root_path("nginx"),
 };
 pub const PIP: Package = Package {
@@ -77,6 +77,11 @@ pub const POSTGRESQL: Package =
     Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() };
 pub const NATS: Package =
     Package { name: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() };
+pub const WORDNET: Package = Package {
+    name: "wordnet-base",
+    why: "has the texts whose embeddings the benchmarks search",
+    present: || Path::new("/usr/share/wordnet/data.noun").exists(),
+};
 
 /// Installs the packages that are missing, or fails with the command that installs them.
 pub fn install(packages: &[Package]) -> Result<()> {

@@ -5,24 +5,63 @@ use crate::cargo::{self, Profile};
 use crate::{apt, paths, process, programs, tools};
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;
+use std::process::Command;
 
 /// The comparison systems for which conda-forge has a newer version than Debian. Each entry has a name, the conda-forge
-/// package and the Debian package.
-const NEWER_PEERS: [(&str, &str, apt::Package); 2] =
-    [("redis", "redis-server=8.8.0", apt::REDIS), ("postgresql", "postgresql=18.6", apt::POSTGRESQL)];
+/// packages and the Debian package.
+const NEWER_PEERS: [(&str, &[&str], apt::Package); 2] =
+    [("redis", &["redis-server=8.8.0"], apt::REDIS), ("postgresql", POSTGRESQL, apt::POSTGRESQL)];
+const POSTGRESQL: &[&str] = &["postgresql=18.6", "pgvector=0.8.1"];
+/// The benchmark's options that take no value, so that a case may follow them.
+const SWITCHES: [&str; 7] = ["--quick", "--released", "--database", "--edition", "--no-preload", "--no-caps", "--busy"];
 
 pub fn run(args: &[String]) -> Result<()> {
     // `--before` compares two builds of the node, so it needs none of the comparison systems.
-    let peers = if args.iter().any(|arg| arg == "--before") { Vec::new() } else { install_peers()? };
-    measure(args.to_vec(), peers)
+    let mut peers = if args.iter().any(|arg| arg == "--before") { Vec::new() } else { install_peers()? };
+    let mut args = args.to_vec();
+    if chooses_vectors(&args) {
+        match tools::conda("postgresql", POSTGRESQL, |_| Ok(()))? {
+            Some(prefix) => {
+                peers.push(prefix.join("bin"));
+                args.extend(["--embeddings".into(), embeddings()?.display().to_string()]);
+            }
+            None => eprintln!("the vector cases cannot run, because pgvector comes from conda-forge"),
+        }
+    }
+    measure(args, peers)
+}
+
+/// Whether a vector case is named, or all cases are compared with the other systems.
+fn chooses_vectors(args: &[String]) -> bool {
+    let is_value = |at: usize| at > 0 && args[at - 1].starts_with('-') && !SWITCHES.contains(&args[at - 1].as_str());
+    let cases: Vec<_> = (0..args.len()).filter(|&at| !args[at].starts_with('-') && !is_value(at)).collect();
+    let has_any = |options: &[&str]| args.iter().any(|arg| options.contains(&arg.as_str()));
+    let is_chosen =
+        cases.iter().any(|&at| args[at].starts_with("vector")) || (cases.is_empty() && !has_any(&["--before"]));
+    is_chosen && !has_any(&["--help", "-h", "--embeddings"])
+}
+
+/// Makes the embeddings of the vector cases once, and returns their file.
+fn embeddings() -> Result<PathBuf> {
+    const FILE: &str = "wordnet.f32";
+    // Change this text when a change of the script changes the vectors.
+    let dir = tools::cached("embeddings", "101000 definitions, all-MiniLM-L6-v2 with 8-bit weights", |dir| {
+        apt::install(&[apt::WORDNET])?;
+        let mut python = Command::new("python3");
+        python.env("PYTHONPATH", tools::pip("embedder", "benchmarks/embeddings/requirements.txt")?);
+        eprintln!("embedding the texts takes up to ten minutes, once per machine");
+        process::run(python.arg(paths::root().join("benchmarks/embeddings/embed.py")).arg(dir.join(FILE)))
+    })?;
+    Ok(dir.join(FILE))
 }
 
 /// Installs the comparison systems, and returns the directories of those that came from conda-forge and npm.
 fn install_peers() -> Result<Vec<PathBuf>> {
-    apt::install(&[apt::COMPILER, &[apt::PIP, apt::ETCD, apt::NATS, apt::NODE, apt::NPM, apt::IPROUTE]].concat())?;
+    let packages = [apt::PIP, apt::ETCD, apt::NATS, apt::NGINX, apt::NODE, apt::NPM, apt::IPROUTE];
+    apt::install(&[apt::COMPILER, &packages].concat())?;
     let (mut directories, mut from_debian) = (Vec::new(), Vec::new());
-    for (name, package, fallback) in NEWER_PEERS {
-        match tools::conda(name, &[package], |_| Ok(()))? {
+    for (name, packages, fallback) in NEWER_PEERS {
+        match tools::conda(name, packages, |_| Ok(()))? {
             Some(prefix) => directories.push(prefix.join("bin")),
             None => from_debian.push(fallback),
         }
@@ -63,4 +102,20 @@ pub fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
     }
     path.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
     process::run(command.args(args).env("PATH", std::env::join_paths(path)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn embeddings_are_made_only_if_a_vector_case_runs() {
+        let chooses = |line: &str| chooses_vectors(&line.split_whitespace().map(String::from).collect::<Vec<_>>());
+        for line in ["", "--quick --json out", "w1 vector", "--busy vectorhnsw --before old"] {
+            assert!(chooses(line), "{line}");
+        }
+        for line in ["w1", "--quick w1", "w1 --json vector.json", "--before old", "--help"] {
+            assert!(!chooses(line), "{line}");
+        }
+    }
 }

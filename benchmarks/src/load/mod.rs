@@ -5,7 +5,7 @@ mod work;
 mod writer;
 
 pub use expected::fill;
-pub use work::{Function, RecordCall, WALLETS, Work, Worker};
+pub use work::{Content, Function, RecordCall, WALLETS, Work, Worker};
 pub use writer::Writer;
 
 use crate::disk::Device;
@@ -59,6 +59,9 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     let workers =
         writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, load.work, n, load.workers, tag));
     let workers = try_join_all(workers).await?;
+    if load.work.may_be_slow() && load.rate.is_none() {
+        return round_of_whole_commands(workers, load.length, pids, device).await;
+    }
     let (local, began) = (LocalSet::new(), Instant::now());
     let running = workers.into_iter().enumerate().map(|(n, worker)| local.spawn_local(drive(worker, n, load, began)));
     let running = try_join_all(running.collect::<Vec<_>>());
@@ -74,6 +77,33 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     }
     let answered = done.iter().map(|(.., answered)| answered).sum();
     summary(done.into_iter().flat_map(|(_, seen, _)| seen).collect(), answered, load.length, before, after)
+}
+
+/// Runs a round that begins and ends while no command is in flight. It lasts at least `length`.
+async fn round_of_whole_commands<W: Writer>(
+    mut workers: Vec<Worker<W>>,
+    length: Duration,
+    pids: &[u32],
+    device: &Device,
+) -> Result<Round> {
+    let warm_up = try_join_all(workers.iter_mut().map(|worker| repeat(worker, BEGINNING))).await?.concat();
+    let before = CounterReading::now(pids, device)?;
+    let latencies = try_join_all(workers.iter_mut().map(|worker| repeat(worker, length))).await?.concat();
+    let after = CounterReading::now(pids, device)?;
+    try_join_all(workers.iter_mut().map(Worker::check)).await?;
+    let answered = warm_up.len() + latencies.len();
+    summary(latencies, answered, after.at - before.at, before, after)
+}
+
+/// Starts commands until `length` has passed, and returns their latencies.
+async fn repeat<W: Writer>(worker: &mut Worker<W>, length: Duration) -> Result<Vec<Duration>> {
+    let (began, mut latencies) = (Instant::now(), Vec::new());
+    while began.elapsed() < length {
+        let sent = Instant::now();
+        worker.step().await?;
+        latencies.push(sent.elapsed());
+    }
+    Ok(latencies)
 }
 
 /// Runs one worker until the round is over. Returns the latencies of the commands within the measured period, and the

@@ -49,6 +49,30 @@ pub enum Work {
     CallPackage,
     /// Call a function at its public URL.
     Visit(Function),
+    /// Fetch the same content again and again.
+    Download,
+    /// Replace a large file.
+    Upload,
+    /// Find the nearest vectors.
+    Search,
+}
+
+impl Work {
+    /// Whether a round may hold so few commands that those which cross its start or its end would distort it.
+    pub fn may_be_slow(self) -> bool {
+        matches!(self, Work::Download | Work::Upload | Work::Search)
+    }
+}
+
+/// What a browser fetches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// A thumbnail of a JPEG photo of 12 megapixels.
+    Thumbnail,
+    /// A site's page of 4 KB.
+    Page,
+    /// A file of 8 MiB.
+    File,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -115,7 +139,10 @@ impl<W: Writer> Worker<W> {
             | Work::Compute
             | Work::Invoke
             | Work::CallPackage
-            | Work::Visit(_) => {}
+            | Work::Visit(_)
+            | Work::Download
+            | Work::Upload
+            | Work::Search => {}
         }
         for &number in &wallets {
             match work {
@@ -173,6 +200,9 @@ impl<W: Writer> Worker<W> {
             Work::CallPackage => self.writer.call_package().await,
             Work::Visit(function) => self.writer.visit(function).await,
             Work::Resize => self.writer.resize().await,
+            Work::Download => self.writer.download().await,
+            Work::Upload => self.writer.upload().await,
+            Work::Search => self.writer.search(chance).await,
         }
     }
 
@@ -184,6 +214,9 @@ impl<W: Writer> Worker<W> {
             for (key, value) in self.expected.sample(READ_BACK.div_ceil(self.expected.writers()), &mut self.random) {
                 read(&mut self.writer, &key, &value).await?;
             }
+        }
+        if let Work::Upload = self.work {
+            self.writer.check_upload().await?;
         }
         for &number in &self.wallets {
             let name = wallet(self.tag, number);

@@ -71,6 +71,26 @@ pub trait Writer {
         bail!("this store has no functions")
     }
 
+    /// Fetches the store's content, and compares it with what was stored.
+    async fn download(&mut self) -> Result<()> {
+        bail!("this store has no files")
+    }
+
+    /// Replaces this worker's file with new content.
+    async fn upload(&mut self) -> Result<()> {
+        bail!("this store has no files")
+    }
+
+    /// Reads the last upload back.
+    async fn check_upload(&mut self) -> Result<()> {
+        bail!("this store has no files")
+    }
+
+    /// Finds the nearest vectors. The random number `chance` selects the query.
+    async fn search(&mut self, _chance: u64) -> Result<()> {
+        bail!("this store has no vectors")
+    }
+
     async fn resize(&mut self) -> Result<()> {
         bail!("this store has no pictures")
     }

@@ -37,6 +37,9 @@ pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
                     passes(bench, case, &ours, try_join_all((0..workers).map(|_| ours.http())).await?, &svg).await?;
                 }
                 Store::Records(ours) => passes(bench, case, &ours.commons, ours.writers(workers).await?, &svg).await?,
+                Store::Web(ours, resource) => {
+                    passes(bench, case, &ours, resource.browsers(workers).await?, &svg).await?;
+                }
                 _ => bail!("{id} cannot be profiled, because its work is done outside the node"),
             }
         }

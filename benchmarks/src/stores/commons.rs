@@ -1,5 +1,6 @@
 //! Runs Commons nodes with a plain `commons start`, without any tuning option.
 
+use super::delay::DelayingProxy;
 use super::http::Http;
 use super::rpc::Rpc;
 use crate::Bench;
@@ -16,6 +17,8 @@ use std::time::{Duration, Instant};
 /// The benchmark account's quota of calls in flight on a node. The node derives the account's admission window from
 /// this quota, and so admits 256 of its calls at a time.
 const IN_FLIGHT: u32 = 4096;
+/// The edition that `--edition` selects.
+const EDITION: u32 = 2027;
 
 pub struct Commons {
     pub nodes: Vec<Node>,
@@ -24,12 +27,28 @@ pub struct Commons {
     /// The token of an ordinary account. Its calls go through admission control, which calls with the operator token
     /// skip.
     pub account_token: String,
-    binary: PathBuf,
+    pub binary: PathBuf,
+    is_under_edition: bool,
     /// Extra arguments for the nodes that are started next.
     pub flags: &'static str,
     groups: Option<u16>,
     /// The directory of backups and the log archive, if there is one.
     pub archive: Option<PathBuf>,
+    /// The round-trip time that is added between the nodes that are started next.
+    pub round_trip: Option<Duration>,
+    /// The index of the node that [`Commons::http`] calls.
+    pub called: usize,
+    /// The leaders that a case relies on, if any.
+    pub leaders: Option<Vec<Leadership>>,
+}
+
+/// The leader of a group in one term.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Leadership {
+    pub group: u64,
+    pub term: u64,
+    /// The index of the node in [`Commons::nodes`].
+    pub node: usize,
 }
 
 pub struct Node {
@@ -37,6 +56,7 @@ pub struct Node {
     pub data: PathBuf,
     pub http: SocketAddr,
     pub listen: SocketAddr,
+    _proxy: Option<DelayingProxy>,
 }
 
 impl Commons {
@@ -52,19 +72,40 @@ impl Commons {
         groups: Option<u16>,
         flags: &'static str,
     ) -> Result<Commons> {
-        let mut ours = Commons {
+        let mut ours = Commons { flags, ..Commons::without_nodes(bench, binary, groups)? };
+        ours.form(bench, nodes).await?;
+        Ok(ours)
+    }
+
+    pub fn without_nodes(bench: &Bench, binary: &Path, groups: Option<u16>) -> Result<Commons> {
+        Ok(Commons {
             nodes: Vec::new(),
             token: String::new(),
             account_token: String::new(),
             binary: binary.canonicalize()?,
-            flags,
+            is_under_edition: bench.args.edition && bench.args.before.as_deref() != Some(binary),
+            flags: "",
             groups,
             archive: None,
-        };
-        ours.grow(bench, 1).await?;
-        ours.account_token = ours.create_account("bench", json!([{"in_flight": IN_FLIGHT}])).await?;
-        ours.grow(bench, nodes - 1).await?;
-        Ok(ours)
+            round_trip: None,
+            called: 0,
+            leaders: None,
+        })
+    }
+
+    /// Starts the first nodes, and creates the benchmark's account.
+    pub async fn form(&mut self, bench: &Bench, nodes: usize) -> Result<()> {
+        self.grow(bench, 1).await?;
+        self.account_token = self.create_account("bench", json!([{"in_flight": IN_FLIGHT}])).await?;
+        self.grow(bench, nodes - 1).await
+    }
+
+    /// Adds the edition to a request that sets a schema or deploys code, if `--edition` applies to this build.
+    pub fn under_edition(&self, mut request: Value) -> Value {
+        if self.is_under_edition {
+            request["edition"] = EDITION.into();
+        }
+        request
     }
 
     /// Starts `more` additional nodes, and waits until they have their share of the groups.
@@ -82,13 +123,18 @@ impl Commons {
         let (folder, http, listen) = (bench.scratch.folder("commons")?, free_address()?, free_address()?);
         let mut words = format!("start --data data --http {http} --listen {listen} {}", self.flags);
         words.extend(self.groups.map(|groups| format!(" --groups {groups}")));
+        let proxy = match self.round_trip {
+            Some(round_trip) => Some(DelayingProxy::start(listen, round_trip).await?),
+            None => None,
+        };
+        words.extend(proxy.as_ref().map(|proxy| format!(" --advertise {}", proxy.address)));
         if let Some(first) = self.nodes.first() {
             std::fs::copy(first.data.join("secret"), folder.join("secret"))?;
             words += &format!(" --join {} --secret-file secret", first.listen);
         }
         let mut process = Process::start(&folder, &self.binary, words.split_whitespace())?;
         process.listens(http).await.context("the node")?;
-        self.nodes.push(Node { process, data: folder.join("data"), http, listen });
+        self.nodes.push(Node { process, data: folder.join("data"), http, listen, _proxy: proxy });
         Ok(())
     }
 
@@ -181,6 +227,15 @@ impl Commons {
         self.nodes.iter().map(|node| node.process.pid()).collect()
     }
 
+    /// Returns the pids of the nodes and of their children.
+    pub fn families(&self) -> Vec<u32> {
+        self.nodes.iter().flat_map(|node| node.process.family()).collect()
+    }
+
+    pub fn called(&self) -> &Node {
+        &self.nodes[self.called]
+    }
+
     pub async fn client(&self, token: &str) -> Result<Client> {
         let builder = self.nodes.iter().fold(Client::builder(), |builder, node| builder.node(node.listen.to_string()));
         Ok(builder.token(token).agent("bench").connect().await?)
@@ -199,7 +254,7 @@ impl Commons {
 
     /// Returns a writer that uses a persistent HTTP/1.1 connection.
     pub async fn http(&self) -> Result<Http> {
-        Http::connect(self.nodes[0].http, &self.account_token).await
+        Http::connect(self.called().http, &self.account_token).await
     }
 }
 

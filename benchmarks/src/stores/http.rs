@@ -10,6 +10,9 @@ use std::path::Path;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 
+/// The status with which nginx confirms that it has replaced a file.
+const NO_CONTENT: &[u8] = b"HTTP/1.1 204 ";
+
 pub struct Http<S = TcpStream> {
     exchange: Exchange<S>,
     /// The fixed part of a request's head, from after the path up to the value of `Content-Length`.
@@ -55,6 +58,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
     pub async fn post_once(&mut self, path: &str, id: u128, body: &str) -> Result<&[u8]> {
         write!(self.exchange.out, "POST {path}{}{}\r\nIdempotency-Key: {id:x}\r\n\r\n{body}", self.head, body.len())?;
         self.reply().await
+    }
+
+    /// Stores `body` at `path`, and returns the body of the response.
+    pub async fn put(&mut self, path: &str, body: &[u8]) -> Result<&[u8]> {
+        write!(self.exchange.out, "PUT {path}{}{}\r\n\r\n", self.head, body.len())?;
+        self.exchange.out.extend_from_slice(body);
+        let reply = self.exchange.run(whole).await?;
+        if reply.starts_with(NO_CONTENT) { Ok(&[]) } else { body_of(reply) }
     }
 
     /// Fetches `path`, and returns the body of the response, whose status must be 200 or 201.
@@ -108,6 +119,9 @@ impl Writer for Http {
 /// Returns the length of the reply in `input`, or `None` if it is not complete yet.
 fn whole(input: &[u8]) -> Result<Option<usize>> {
     let Some(head) = find(input, b"\r\n\r\n") else { return Ok(None) };
+    if input.starts_with(NO_CONTENT) {
+        return Ok(Some(head + 4));
+    }
     let text = std::str::from_utf8(&input[..head]).context("the reply's headers are not UTF-8")?;
     let length = text
         .lines()

@@ -5,19 +5,23 @@
 
 pub mod actors;
 mod commons;
+mod content;
+mod delay;
 mod etcd;
 mod exchange;
 mod functions;
 mod http;
 mod jetstream;
+mod nginx;
 mod pipeline;
-mod postgres;
+pub mod postgres;
 pub mod records;
 mod redis;
 mod redis_protocol;
 mod restate;
 mod rpc;
 mod served;
+pub mod trio;
 pub mod watchers;
 mod workerd;
 
@@ -26,13 +30,17 @@ pub use http::Http;
 pub use rpc::Rpc;
 
 use crate::Bench;
-use crate::load::{self, Load, Round};
+use crate::load::{self, Content, Load, Round};
+use crate::processes::Process;
 use anyhow::{Result, bail};
+use content::Resource;
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use std::fmt;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
+use trio::Role;
 
 /// A store, with its number of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,6 +58,14 @@ pub enum Kind {
     ReferringRecords,
     /// Like `Records`, with a thousand users who watch their own records.
     Watchers,
+    /// Like `Records` with an ordinary token, on the one of three nodes that has this role.
+    RecordsOn(Role),
+    /// One node that serves this content over HTTP.
+    Web(Content),
+    /// A large file on three nodes, which is transferred through a follower.
+    FileOnFollower {
+        round_trip_ms: u64,
+    },
     /// Functions at their public URLs.
     Functions,
     /// Actors in JavaScript and a trivial function, over HTTP.
@@ -66,6 +82,7 @@ pub enum Kind {
     CappedServed(usize),
     Restate,
     Workerd,
+    Nginx(Content),
     /// Redis with a connection for each worker.
     Redis,
     /// Redis with one connection for all workers.
@@ -82,7 +99,11 @@ impl fmt::Display for Kind {
         f.write_str(match self {
             Kind::Rpc(_) => "our RPC",
             Kind::Archiving(_) => "our RPC, archiving",
-            Kind::Http => "our HTTP",
+            Kind::Http | Kind::Web(_) => "our HTTP",
+            Kind::RecordsOn(Role::Leader) => "our leader",
+            Kind::FileOnFollower { round_trip_ms: 0 } => "no delay",
+            Kind::RecordsOn(Role::Follower) | Kind::FileOnFollower { .. } => "our follower",
+            Kind::Nginx(_) => "nginx",
             Kind::Records { is_end_user: true } | Kind::ReferringRecords => "our end user",
             Kind::Records { is_end_user: false } => "our token, no rule",
             Kind::Watchers => "our watchers",
@@ -108,6 +129,8 @@ pub enum Store {
     Http(Commons),
     Records(records::Records),
     Watchers(watchers::Watchers),
+    Web(Commons, Resource),
+    Nginx(Process, Resource),
     Functions(Commons),
     Actors(actors::Actors),
     Served(served::Served),
@@ -134,6 +157,16 @@ impl Store {
             Kind::ReferringRecords => Store::Records(records::Records::start_referring(bench, binary).await?),
             Kind::Records { is_end_user } => Store::Records(records::Records::start(bench, binary, is_end_user).await?),
             Kind::Watchers => Store::Watchers(watchers::Watchers::start(bench, binary).await?),
+            Kind::RecordsOn(role) => Store::Records(records::Records::start_on(bench, binary, role).await?),
+            Kind::Web(content) => Store::web(bench, Commons::start(bench, binary, 1).await?, content).await?,
+            Kind::FileOnFollower { round_trip_ms } => {
+                let round_trip = (round_trip_ms > 0).then(|| Duration::from_millis(round_trip_ms));
+                Store::web(bench, trio::start(bench, binary, Role::Follower, round_trip).await?, Content::File).await?
+            }
+            Kind::Nginx(content) => {
+                let (process, resource) = nginx::start(bench, binary, content).await?;
+                Store::Nginx(process, resource)
+            }
             Kind::Functions => Store::Functions(functions::start(bench, binary).await?),
             Kind::Workerd => Store::Workerd(workerd::Workerd::start(&bench.scratch).await?),
             Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
@@ -150,6 +183,11 @@ impl Store {
             Kind::PostgresLedger => Store::Postgres(postgres::Postgres::start(&bench.scratch, true).await?),
             Kind::JetStream => Store::JetStream(jetstream::JetStream::start(&bench.scratch).await?),
         })
+    }
+
+    async fn web(bench: &Bench, ours: Commons, content: Content) -> Result<Store> {
+        let resource = Resource::publish(bench, &ours, content).await?;
+        Ok(Store::Web(ours, resource))
     }
 
     /// Fills the store with `keys` keys, writing each key once.
@@ -183,7 +221,15 @@ impl Store {
                 load::round(try_join_all(each.map(|_| ours.http())).await?, load, &ours.pids(), device).await
             }
             Store::Records(ours) => {
-                load::round(ours.writers(load.workers).await?, load, &ours.commons.pids(), device).await
+                let round = load::round(ours.writers(load.workers).await?, load, &ours.commons.pids(), device).await?;
+                trio::ensure_same_roles(&ours.commons).await.map(|()| round)
+            }
+            Store::Web(ours, resource) => {
+                let round = load::round(resource.browsers(load.workers).await?, load, &ours.families(), device).await?;
+                trio::ensure_same_roles(ours).await.map(|()| round)
+            }
+            Store::Nginx(peer, resource) => {
+                load::round(resource.browsers(load.workers).await?, load, &[peer.pid()], device).await
             }
             Store::Watchers(ours) => {
                 load::round(ours.writers(load.workers).await?, load, &ours.records.commons.pids(), device).await
@@ -234,6 +280,7 @@ pub fn versions() -> Value {
         "etcd": of("etcd"),
         "restate": restate::server().ok().and_then(|server| of(server.to_str()?)),
         "workerd": of("workerd"),
+        "nginx": nginx::version(),
         "nats": of("/usr/sbin/nats-server"),
     })
 }

@@ -84,7 +84,7 @@ impl Session {
     }
 
     /// Runs `sql`, and returns the single value that it selects, if any.
-    async fn query(&mut self, sql: &str) -> Result<String> {
+    pub async fn query(&mut self, sql: &str) -> Result<String> {
         self.send(b"Q", sql).await
     }
 

@@ -1,5 +1,6 @@
 //! Calls `db` over HTTP, on a table of 100,000 tasks under the rule `owner == $user`. One user owns a twentieth of them.
 
+use super::trio::{self, Role};
 use super::{Commons, Http};
 use crate::Bench;
 use crate::load::{RecordCall, Writer};
@@ -9,6 +10,8 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const RECORDS_MAX: u64 = 100_000;
+/// A cluster gets few records, so that no compaction follows their load.
+const RECORDS_IN_CLUSTER: u64 = 1000;
 const REFERRING_MAX: u64 = 1_000_000;
 const TASKS_PER_PROJECT: u64 = 50;
 const OWNERS: u64 = 20;
@@ -40,12 +43,21 @@ impl Records {
     /// filter by owner.
     pub async fn start(bench: &Bench, binary: &Path, is_end_user: bool) -> Result<Records> {
         let commons = Commons::start(bench, binary, 1).await?;
-        let ((owner, access_token), records) = (sign_up(&commons).await?, bench.args.keys.min(RECORDS_MAX));
+        Records::fill(bench, commons, bench.args.keys.min(RECORDS_MAX), is_end_user).await
+    }
+
+    /// Starts three nodes. The calls use an ordinary token, and go to a node with this role.
+    pub async fn start_on(bench: &Bench, binary: &Path, role: Role) -> Result<Records> {
+        Records::fill(bench, trio::start(bench, binary, role, None).await?, RECORDS_IN_CLUSTER, false).await
+    }
+
+    async fn fill(bench: &Bench, commons: Commons, records: u64, is_end_user: bool) -> Result<Records> {
+        let (owner, access_token) = sign_up(&commons).await?;
         let client = commons.client(&commons.account_token).await?;
         let call = async |endpoint: &str, request: Value| client.call_json("db", endpoint, &request).await;
         let (database, mut table) = (json!({"database": "app", "tables": {"tasks": {}}}), "tasks");
         if bench.args.database {
-            call("SetSchema", database).await?;
+            call("SetSchema", commons.under_edition(database)).await?;
             table = "app/tasks";
         }
         call("SetRules", json!({"table": table, "read": "owner == $user", "create": "owner == $user"})).await?;
@@ -78,7 +90,8 @@ impl Records {
             "projects": {"rules": rules, "indexes": [{"fields": ["name"]}]},
             "tasks": {"rules": rules, "indexes": [{"fields": ["owner"]}], "references": {"project": "projects cascade"}},
         });
-        client.call_json("db", "SetSchema", &json!({"database": "app", "tables": tables})).await?;
+        let schema = commons.under_edition(json!({"database": "app", "tables": tables}));
+        client.call_json("db", "SetSchema", &schema).await?;
         let owned_projects = bench.args.keys.min(REFERRING_MAX) / TASKS_PER_PROJECT / OWNERS;
         let projects = owned_projects * OWNERS;
         for (table, count) in [("app/projects", projects), ("app/tasks", projects * TASKS_PER_PROJECT)] {
@@ -103,7 +116,7 @@ impl Records {
     pub async fn writers(&self, count: usize) -> Result<Vec<RecordWriter>> {
         let own = if self.is_end_user { String::new() } else { format!("owner == '{}'", self.owner) };
         let writer = async |_| {
-            let http = Http::connect(self.commons.nodes[0].http, &self.token).await?;
+            let http = Http::connect(self.commons.called().http, &self.token).await?;
             anyhow::Ok(RecordWriter {
                 http,
                 table: self.table,
