@@ -54,6 +54,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
         self.reply().await
     }
 
+    /// Like [`Http::post`], but returns `None` if the call was refused because no worker became free.
+    pub async fn post_to_worker(&mut self, path: std::fmt::Arguments<'_>, body: &str) -> Result<Option<&[u8]>> {
+        write!(self.exchange.out, "POST {path}{}{}\r\n\r\n{body}", self.head, body.len())?;
+        let reply = self.exchange.run(whole).await?;
+        let is_refused = reply.starts_with(b"HTTP/1.1 503 ") && find(reply, br#""reason":"no_worker""#).is_some();
+        if is_refused { Ok(None) } else { body_of(reply).map(Some) }
+    }
+
     /// Like [`Http::post`], with a request id.
     pub async fn post_once(&mut self, path: &str, id: u128, body: &str) -> Result<&[u8]> {
         write!(self.exchange.out, "POST {path}{}{}\r\nIdempotency-Key: {id:x}\r\n\r\n{body}", self.head, body.len())?;

@@ -5,9 +5,12 @@ use super::{Commons, Http};
 use crate::load::Writer;
 use crate::processes::until;
 use crate::{Bench, worker};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::json;
 use std::path::Path;
+
+/// A node refuses a call that has waited two seconds for a worker. Only the attempt that succeeds is counted.
+const TRIES: usize = 30;
 
 pub struct Served {
     pub commons: Commons,
@@ -52,9 +55,13 @@ async fn token(commons: &Commons, scope: &str) -> Result<String> {
 
 impl Caller {
     async fn call(&mut self, endpoint: &str) -> Result<()> {
-        let reply = self.0.post(format_args!("/v1/{}/{endpoint}", worker::PACKAGE), format_args!("{{}}")).await?;
-        ensure!(reply.starts_with(br#"{"done":true}"#), "the worker answered {}", String::from_utf8_lossy(reply));
-        Ok(())
+        for _ in 0..TRIES {
+            let path = format_args!("/v1/{}/{endpoint}", worker::PACKAGE);
+            let Some(reply) = self.0.post_to_worker(path, "{}").await? else { continue };
+            ensure!(reply.starts_with(br#"{"done":true}"#), "the worker answered {}", String::from_utf8_lossy(reply));
+            return Ok(());
+        }
+        bail!("no worker was free in {TRIES} tries")
     }
 }
 
