@@ -56,7 +56,8 @@ pub struct Node {
     pub data: PathBuf,
     pub http: SocketAddr,
     pub listen: SocketAddr,
-    _proxy: Option<DelayingProxy>,
+    /// The proxy through which the other nodes reach this one, if there is a delay between them.
+    proxy: Option<DelayingProxy>,
 }
 
 impl Commons {
@@ -130,11 +131,12 @@ impl Commons {
         words.extend(proxy.as_ref().map(|proxy| format!(" --advertise {}", proxy.address)));
         if let Some(first) = self.nodes.first() {
             std::fs::copy(first.data.join("secret"), folder.join("secret"))?;
-            words += &format!(" --join {} --secret-file secret", first.listen);
+            let address = first.proxy.as_ref().map_or(first.listen, |proxy| proxy.address);
+            words += &format!(" --join {address} --secret-file secret");
         }
         let mut process = Process::start(&folder, &self.binary, words.split_whitespace())?;
         process.listens(http).await.context("the node")?;
-        self.nodes.push(Node { process, data: folder.join("data"), http, listen, _proxy: proxy });
+        self.nodes.push(Node { process, data: folder.join("data"), http, listen, proxy });
         Ok(())
     }
 

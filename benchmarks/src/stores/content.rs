@@ -10,11 +10,10 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::future::try_join_all;
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::process::Command;
 use std::rc::Rc;
-use std::time::Duration;
 
 const FILE_BYTES: usize = 8 << 20;
 const PAGE_BYTES: usize = 4096;
@@ -97,13 +96,18 @@ fn deploy_site(bench: &Bench, commons: &Commons) -> Result<String> {
 /// Returns the path of the photo's thumbnail. The node enlarges and encodes the photo, which spares this program a
 /// JPEG encoder.
 async fn upload_photo(commons: &Commons) -> Result<String> {
-    let client = commons.client(&commons.account_token).await?.with_deadline(Duration::from_secs(60));
+    // The bitmap is too large for a frame of RPC.
+    let mut http = commons.http().await?;
+    let mut call = async |endpoint: &str, request: &Value| {
+        let reply = http.post(format_args!("/v1/image/{endpoint}"), format_args!("{request}")).await?;
+        anyhow::Ok(serde_json::from_slice::<Value>(reply)?)
+    };
     let small = BASE64_STANDARD.encode(bitmap(PHOTO_WIDTH / 2, PHOTO_HEIGHT / 2));
     let resize =
         json!({"file": small, "name": "photo.jpg", "width": PHOTO_WIDTH, "height": PHOTO_HEIGHT, "quality": 90});
-    let photo = client.call_json("image", "Resize", &resize).await?;
+    let photo = call("Resize", &resize).await?;
     let upload = json!({"base64": photo["base64"], "name": "photo.jpg", "variants": true});
-    let reply = client.call_json("image", "Upload", &upload).await?;
+    let reply = call("Upload", &upload).await?;
     let path = reply["url"].as_str().and_then(|url| url.splitn(4, '/').nth(3)).context("the reply has no URL")?;
     Ok(format!("/{path}?w={THUMBNAIL_SIDE}&h={THUMBNAIL_SIDE}&fit=cover"))
 }
