@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::coerce::{Coercer, Origin};
 use wire::endpoint::kind::EndpointKind;
 use wire::error::reasons;
-use wire::frame::{Frame, Kind, Trace};
+use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind, Trace};
 use wire::rpc::{self, Body, Call, RequestId};
 use wire::{Endpoint, Key, Outcome, Reason, Request, Source, codec};
 
@@ -455,6 +455,12 @@ impl Envelope {
             stale_ok: self.stale_ok,
         };
         let payload = codec::encode(&call).map_err(|why| unsendable(why.to_string()))?;
+        // The node would close the connection, which other calls share.
+        if HEADER_BYTES + payload.len() > FRAME_BYTES_MAX {
+            let (bytes, limit) = (payload.len(), FRAME_BYTES_MAX >> 20);
+            let why = format!("the request has {bytes} bytes, but RPC allows {limit} MiB: send less, or use HTTP");
+            return Err(Error::Unsendable(why));
+        }
         let left = deadline.saturating_duration_since(Instant::now()).as_millis().max(1);
         Ok(Frame { time_left_ms: u32::try_from(left).unwrap_or(u32::MAX), ..Frame::new(Kind::Call, 0, payload) })
     }

@@ -16,6 +16,15 @@ fn size_from_env(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
 }
 
+#[tokio::test]
+async fn the_client_refuses_a_request_that_no_frame_can_hold() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await?;
+    let request = cache::SetRequest { key: "a".into(), value: "x".repeat(10 << 20), ..Default::default() };
+    let error = node.client().await?.call(request).await.err().context("the call succeeded")?;
+    ensure!(error.to_string().contains("RPC allows 9 MiB"), "{error}");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn idle_streams_use_little_memory() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
