@@ -24,8 +24,9 @@ pub struct LateRequest {
     pub entity: String,
 }
 
+static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
+
 fn service() -> Service {
-    static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
     crate::test_service::service()
         .query(|_, _: LateRequest| match HAS_ARRIVED.swap(true, Ordering::Relaxed) {
             true => Ok(Counted { count: 1 }),
@@ -46,6 +47,7 @@ async fn p4_an_immutable_read_needs_no_confirmation_but_its_failure_does() {
     assert_eq!(cluster.at(3, FetchRequest { is_late: true }).await.unwrap().count, 1);
     cluster.cut_off(2);
     assert_eq!(cluster.at(2, FetchRequest { is_late: false }).await.unwrap().count, 7);
+    HAS_ARRIVED.store(false, Ordering::Relaxed);
     let error = cluster.at(2, FetchRequest { is_late: true }).await.unwrap_err();
     assert!(error.is(&wire::error::reasons::NO_QUORUM), "{error:?}");
 }

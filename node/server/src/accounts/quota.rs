@@ -177,25 +177,11 @@ pub fn charged_kind(endpoint: &Endpoint) -> Kind {
 mod tests {
     use super::*;
     use crate::accounts::api::{Quota, RevokeTokenRequest};
-    use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
     use crate::accounts::tenant::Tenants;
     use crate::accounts::window::SIZE_MIN as WINDOW;
-    use actors::call::Answer;
+    use crate::testing::Registry;
     use actors::fairness::{SLOW, TURNS};
     use futures::FutureExt;
-
-    struct Registry;
-
-    impl Dispatch for Registry {
-        fn call(&self, call: Call) -> Pending {
-            let mut snapshot = SnapshotResponse::default();
-            if let Ok(asked) = wire::endpoint::decode::<SnapshotRequest>(&call.body) {
-                snapshot.account.account = asked.account;
-            }
-            let told = wire::endpoint::encode(&snapshot);
-            Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
-        }
-    }
 
     #[tokio::test]
     async fn a_token_can_be_revoked_while_its_calls_occupy_all_concurrency_slots() {

@@ -8,6 +8,7 @@ mod demo;
 pub use demo::*;
 
 use crate::accounts::Access;
+use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
 use crate::ingress::{Catalogue, Identity, IngressState};
 use crate::limiter::AdmissionLimiter;
 use crate::status::Status;
@@ -122,6 +123,20 @@ impl Status for Ready {
     }
     fn ready(&self) -> Result<(), String> {
         Ok(())
+    }
+}
+
+/// A registry in which every account exists.
+pub struct Registry;
+
+impl Dispatch for Registry {
+    fn call(&self, call: Call) -> Pending {
+        let mut snapshot = SnapshotResponse::default();
+        if let Ok(asked) = wire::endpoint::decode::<SnapshotRequest>(&call.body) {
+            snapshot.account.account = asked.account;
+        }
+        let told = wire::endpoint::encode(&snapshot);
+        Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
     }
 }
 

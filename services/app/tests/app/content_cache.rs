@@ -101,11 +101,12 @@ fn a_page_that_is_deployed_between_two_queries_is_not_cached_under_the_old_diges
 #[test]
 fn a_removed_page_or_a_deleted_site_is_not_served_from_the_cache() {
     let (sandbox, recorder) = site("home");
-    check(&recorder, request("/", &[]), "200 home", MISS);
+    deploy(&sandbox, &[("index.html", "home"), ("old.html", "news")]);
+    check(&recorder, request("/old", &[]), "200 news", MISS);
     // Only the file's name changes, so the content keeps its digest.
-    deploy(&sandbox, &[("other.html", "home")]);
-    check(&recorder, request("/", &[]), "404 Not found", HIT);
-    assert_eq!(page(&sandbox, "/other", &[]), "200 home");
+    deploy(&sandbox, &[("index.html", "home"), ("other.html", "news")]);
+    assert_eq!(page(&sandbox, "/old", &[]), "404 Not found");
+    assert_eq!(page(&sandbox, "/other", &[]), "200 news");
     sandbox.call(DeleteRequest::default().name(NAME.into())).unwrap();
     assert!(sandbox.call(request("/other", &[])).unwrap_err().is(&NOT_FOUND));
 }
@@ -135,10 +136,10 @@ fn a_full_cache_evicts_the_page_that_was_used_least_recently() {
     // This size holds four of the pages.
     sandbox.provide(Arc::new(ContentCache::new(44_000)));
     let content = "x".repeat(10_000);
-    deploy(&sandbox, &["a.html", "b.html", "c.html", "d.html", "e.html"].map(|path| (path, content.as_str())));
+    deploy(&sandbox, &["a.html", "b.html", "c.html", "d.html", "index.html"].map(|path| (path, content.as_str())));
     let (recorder, expected) = (Recorder::new(&sandbox, service()), format!("200 {content}"));
     let filling = [("/a", MISS), ("/b", MISS), ("/c", MISS), ("/d", MISS), ("/a", HIT)];
-    for (path, queries) in filling.into_iter().chain([("/e", MISS), ("/a", HIT), ("/b", MISS)]) {
+    for (path, queries) in filling.into_iter().chain([("/", MISS), ("/a", HIT), ("/b", MISS)]) {
         check(&recorder, request(path, &[]), &expected, queries);
     }
 }

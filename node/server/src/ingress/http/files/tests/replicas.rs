@@ -1,7 +1,9 @@
 //! Tests which replica serves the pieces of a public file.
 
 use super::*;
+use crate::accounts::Access;
 use crate::ingress::http::public_routes::Routes;
+use crate::testing::Registry;
 use sdk::public::{Route, Site};
 use services::file::{Record, ServeRequest};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -39,7 +41,10 @@ async fn p4_the_local_replica_serves_further_pieces_only_if_it_has_the_confirmed
     for (local, linearizable_reads) in [(Some("n"), 1), (Some("o"), PIECES), (None, PIECES)] {
         let replicas =
             Arc::new(Replicas { leader: replica(Some("n")), local: replica(local), linearizable_reads: 0.into() });
-        let ingress = ingress(Fake::echo(), |ingress| ingress.dispatch = replicas.clone());
+        let ingress = ingress(Fake::echo(), |ingress| {
+            ingress.dispatch = replicas.clone();
+            ingress.access = Access::with_token(TOKEN, "local").with_accounts(Arc::new(Registry));
+        });
         let site = Site::new([7; 32], "http://localhost:8080".into());
         let url = site.links("local".into()).to(&Route::owned("files"), "site/a.txt");
         let routes = Routes::new(&[file::service()], site, Arc::default());
