@@ -92,6 +92,7 @@ pub const CASES: &[Case] = &[
     case("large", "writes of 16 KiB", Rpc(1), Redis, LARGE),
     case("h1r", "writes over HTTP", Http, Rpc(1), SET).aim(0.35, 0.5),
     case("h1e", "writes over HTTP", Http, Etcd(1), SET),
+    case("h3e", "writes over HTTP, 3 nodes", Balanced, Etcd(3), SET),
     case("t1", "transfers", Rpc(1), Postgres, Work::Transfer).aim(1.1, 2.0),
     case("t1same", "transfers", Rpc(1), PostgresLedger, Work::Transfer),
     case("t1r", "transfers", Rpc(1), Redis, Work::Transfer),

@@ -50,6 +50,8 @@ pub enum Kind {
     /// round includes that cost.
     Archiving(usize),
     Http,
+    /// HTTP with the same number of connections to each of three nodes, as behind a load balancer.
+    Balanced,
     /// A table of `db` over HTTP, called by a signed-in user or with an ordinary token.
     Records {
         is_end_user: bool,
@@ -99,7 +101,7 @@ impl fmt::Display for Kind {
         f.write_str(match self {
             Kind::Rpc(_) => "our RPC",
             Kind::Archiving(_) => "our RPC, archiving",
-            Kind::Http | Kind::Web(_) => "our HTTP",
+            Kind::Http | Kind::Balanced | Kind::Web(_) => "our HTTP",
             Kind::RecordsOn(Role::Leader) => "our leader",
             Kind::FileOnFollower { round_trip_ms: 0 } => "no delay",
             Kind::RecordsOn(Role::Follower) | Kind::FileOnFollower { .. } => "our follower",
@@ -154,6 +156,7 @@ impl Store {
                 Store::Rpc(ours)
             }
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
+            Kind::Balanced => Store::Http(Commons::start(bench, binary, 3).await?),
             Kind::ReferringRecords => Store::Records(records::Records::start_referring(bench, binary).await?),
             Kind::Records { is_end_user } => Store::Records(records::Records::start(bench, binary, is_end_user).await?),
             Kind::Watchers => Store::Watchers(watchers::Watchers::start(bench, binary).await?),
@@ -218,7 +221,8 @@ impl Store {
                 ours.archived().await.map(|()| round)
             }
             Store::Http(ours) => {
-                load::round(try_join_all(each.map(|_| ours.http())).await?, load, &ours.pids(), device).await
+                let connect = |n: usize| Http::connect(ours.nodes[n % ours.nodes.len()].http, &ours.account_token);
+                load::round(try_join_all(each.map(connect)).await?, load, &ours.pids(), device).await
             }
             Store::Records(ours) => {
                 let round = load::round(ours.writers(load.workers).await?, load, &ours.commons.pids(), device).await?;
