@@ -49,7 +49,13 @@ impl Database {
             let is_equivalent = |it: &Table| it.schema == table.schema && declares_all_of(table, it);
             if let Some((original, _)) = originals.iter().find(|(_, explicit)| is_equivalent(explicit.table(name))) {
                 table.schema = original.table(name).schema.clone();
-            } else if types[name].openness == Openness::Unstated {
+                continue;
+            }
+            // A nested object that only one release describes must take the other's names too.
+            if table.schema.is_object() {
+                json_schema::open_nested_objects(table.schema.edit());
+            }
+            if types[name].openness == Openness::Unstated {
                 table.schema.edit()[OTHERS] = true.into();
             } else if types[name].openness == Openness::Closed
                 && json_schema::properties(&table.schema).next().is_some()

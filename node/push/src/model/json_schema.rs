@@ -136,6 +136,29 @@ pub(crate) fn remove_defaults(schema: &mut Value, is_chosen: &dyn Fn(&str) -> bo
     });
 }
 
+/// Lets the objects inside a record take other names than their properties, unless they say what becomes of those.
+pub(crate) fn open_nested_objects(schema: &mut Value) {
+    open_objects(schema, false);
+}
+
+fn open_objects(schema: &mut Value, is_nested: bool) {
+    let Value::Object(keywords) = schema else { return };
+    let is_stated = ["additionalProperties", "unevaluatedProperties"].iter().any(|it| keywords.contains_key(*it));
+    if is_nested && keywords.contains_key("properties") && !is_stated {
+        keywords.insert("additionalProperties".into(), true.into());
+    }
+    for (keyword, value) in keywords {
+        match (keyword.as_str(), value) {
+            ("properties", Value::Object(all)) => all.values_mut().for_each(|field| open_objects(field, true)),
+            ("items" | "additionalProperties", inner) => open_objects(inner, true),
+            ("allOf" | "anyOf" | "oneOf", Value::Array(parts)) => {
+                parts.iter_mut().for_each(|part| open_objects(part, is_nested));
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Edits a schema and those in its `allOf`.
 fn edit_parts(schema: &mut Value, edit: &dyn Fn(&mut Object)) {
     let Value::Object(keywords) = schema else { return };

@@ -78,6 +78,10 @@ fn effects(old: &Database, new: &Database) -> Vec<String> {
             found.push(format!("{table} admits only the fields {names}"));
         }
         for (name, field) in types.fields() {
+            if let Some(object) = field.closed_object() {
+                let names = Vec::from_iter(object.fields().map(|(name, _)| name)).join(", ");
+                found.push(format!("{table}.{name} admits only the fields {names}"));
+            }
             match field.kind() {
                 Kind::Time | Kind::Date => found.push(format!("{table}.{name} is validated and compared as a time")),
                 Kind::IntegerId => found.push(format!("{table}.{name} is compared as a number")),

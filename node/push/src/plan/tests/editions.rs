@@ -79,6 +79,30 @@ fn a_stage_admits_the_fields_of_both_releases_and_no_others() {
 }
 
 #[test]
+fn a_stage_admits_the_nested_names_of_both_releases() {
+    let database = |edition: i32, address: &Value| {
+        let stops = json!({"type": "array", "items": address});
+        let table = json!({"schema": {"properties": {"address": address, "stops": stops}}});
+        Database::parse(json!({"edition": edition, "tables": {"t": table}}))
+    };
+    let [city, zip] = ["city", "zip"].map(|name| json!({"properties": {name: {"type": "string"}}}));
+    let free = json!({"type": "object"});
+    for (edition, old, new) in [(2027, &zip, &city), (2027, &free, &city), (2027, &city, &free), (2026, &city, &city)] {
+        let (old, new) = (database(edition, old), database(2027, new));
+        let switched = relax::switched(&relax::prepared(&old, &new, true), &new);
+        for stage in [relax::abandoned(&old, &switched), switched] {
+            let (api, _) = account(&[]);
+            api.write(db::SET_SCHEMA, Both("app".into(), stage.clone())).unwrap();
+            for place in [json!({"city": "x"}), json!({"zip": "x"})] {
+                let request = json!({"table": "app/t", "record": {"address": place, "stops": [place]}});
+                let created = api.write(command::<_, Value>("db.Create"), request);
+                assert!(created.is_ok(), "{place} in {}", to_json(&stage));
+            }
+        }
+    }
+}
+
+#[test]
 fn a_stage_generates_the_ids_of_its_base() {
     let numbered = json!({"schema": {"properties": {"id": {"type": "integer"}, "a": {}}}});
     let referring = json!({"schema": {"properties": {"up": {"type": "integer"}}}, "references": {"up": "t"}});

@@ -9,6 +9,7 @@
 //! | [`schema`], [`schema_parser`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
 //! | [`policy`] | Turns the edition into named rules. |
 //! | [`typed_values`], [`typed_write`], [`typed_query`], [`typed_request`] | Apply the types of fields. |
+//! | [`nested_names`] | Finds undeclared names inside objects. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
 //! | [`catalog`], [`deletion_rows`] | Store the schema and the progress of deletions. |
 //! | [`schema_change`], [`hazards`] | Set the schema, and bring the tables in line with it. |
@@ -61,6 +62,7 @@ mod migrations;
 pub mod misfits;
 mod names;
 mod near;
+mod nested_names;
 mod old_names;
 pub mod parameters;
 mod partial_index;

@@ -1,5 +1,6 @@
 //! Looks up a path in the definition of one table, and says what is wrong with it.
 
+use super::nested_names;
 use super::schema::{Schema, Setter, TableSchema};
 use super::shape::{self, ANY, NULL, NUMBER, Shape, TEXT, Types};
 use crate::api::inner::normalized;
@@ -48,11 +49,15 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     if names.len() == 1 && named.types == ANY && table.references.contains_key(&names[0]) {
         named.types = TEXT | NULL;
     }
-    if table.types.openness != Openness::Open && table.refuses_name(&names[0]) {
-        let meant = shape::nearest(&names[0], table.types.fields().map(|(name, _)| name), 1 + names[0].len() / 3);
+    let undeclared = match table.types.openness != Openness::Open && table.refuses_name(&names[0]) {
+        true => Some((0, &table.types.record)),
+        false => nested_names::undeclared_in_path(table, &names),
+    };
+    if let Some((at, object)) = undeclared {
+        let meant = shape::nearest(&names[at], object.fields().map(|(name, _)| name), 1 + names[at].len() / 3);
         let advice = meant.map(|meant| format!(". Did you mean {meant}?")).unwrap_or_default();
-        let problem = Some((format!("{} has no field {}", table.name, names[0]), advice));
-        named = Named { types: 0, is_declared: false, problem };
+        let problem = Some((format!("{} has no field {}", table.name, names[..=at].join(".")), advice));
+        named = Named { types: 0, is_declared: at > 0, problem };
     }
     if !named.is_declared && names.len() > 1 {
         let is_meant = |child: &str, field: &str| {

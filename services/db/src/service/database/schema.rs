@@ -1,6 +1,7 @@
 //! The schema of a database: the form in which it is written and stored, and the checked form that calls use.
 
 use super::declared::Declared;
+use super::nested_names;
 use super::policy::Policy;
 use super::schema_syntax::bad;
 use super::triggers::Triggers;
@@ -250,8 +251,14 @@ impl TableSchema {
 
     /// Reports a stored field that the table does not declare. Unlike a [problem](Self::problem), it blocks no update.
     pub fn undeclared(&self, data: &Map<String, Value>) -> Option<String> {
-        let name = data.keys().find(|name| self.refuses_name(name))?;
-        Some(format!("{name:.256}: {} declares no such field. Declare it, or list it in `dropped`", self.name))
+        if let Some(name) = data.keys().find(|name| self.refuses_name(name)) {
+            return Some(format!(
+                "{name:.256}: {} declares no such field. Declare it, or list it in `dropped`",
+                self.name
+            ));
+        }
+        let nested = data.iter().find_map(|(name, value)| nested_names::undeclared(self, name, value).pop_first());
+        Some(format!("{:.256}: {} declares no such field. Declare it, or remove it", nested?.1.path, self.name))
     }
 
     fn validator(&self) -> Option<Result<&Validator, &String>> {

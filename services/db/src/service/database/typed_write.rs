@@ -2,11 +2,12 @@
 
 use super::fields::Data;
 use super::schema::{Schema, TableSchema};
-use super::{catalog, shape, typed_values};
+use super::{catalog, nested_names, shape, typed_values};
 use crate::api::*;
 use crate::service::table::head::TableState;
 use crate::service::table::part;
 use sdk::prelude::*;
+use service_support_query::field_types::FieldType;
 use std::borrow::Cow;
 use wire::failed_at::{BadField, FailedAt};
 
@@ -69,21 +70,34 @@ pub fn prepare<'a, 'b>(
             (Some(_), None) => !write.unset.contains(*name),
         });
     }
-    let bad: Vec<BadField> = unknown.into_iter().take(LISTED_MAX).map(|name| undeclared(table, name)).collect();
+    let mut bad: Vec<BadField> =
+        unknown.into_iter().take(LISTED_MAX).map(|name| undeclared(table, &table.types.record, name, name)).collect();
+    for (field, value) in write.record.0.iter().chain(&write.add.0) {
+        let mut nested = nested_names::undeclared(table, field, value);
+        if !nested.is_empty()
+            && let Some(held) = readable()?.and_then(|stored| stored.get(field))
+        {
+            let held = nested_names::undeclared(table, field, held);
+            nested.retain(|names, _| !held.contains_key(names));
+        }
+        let listed = nested.values().take(LISTED_MAX - bad.len());
+        bad.extend(listed.map(|it| undeclared(table, it.object, it.name, &it.path)));
+    }
     let Some(first) = bad.first() else { return Ok(write) };
     let error = INVALID_RECORD.because(format!("{}: {}", first.field, first.problem));
     Err(FailedAt::attach(error, true, |failed_at| failed_at.fields = bad))
 }
 
-fn undeclared(table: &TableSchema, name: &str) -> BadField {
+/// Describes a `name` that an `object` lacks. `path` leads to it from the record.
+fn undeclared(table: &TableSchema, object: &FieldType, name: &str, path: &str) -> BadField {
     // The caller may be an end user, so only a name that they have nearly written themselves is revealed.
-    let advice = match shape::nearest(name, table.types.fields().map(|(name, _)| name), 1) {
-        _ if name.contains('.') => ". A write takes top-level names, so send the whole object".into(),
+    let advice = match shape::nearest(name, object.fields().map(|(name, _)| name), 1) {
+        _ if path == name && name.contains('.') => ". A write takes top-level names, so send the whole object".into(),
         Some(meant) => format!(". Did you mean {meant}?"),
         None => String::new(),
     };
     BadField {
-        field: name[..name.floor_char_boundary(NAME_BYTES_MAX)].into(),
+        field: path[..path.floor_char_boundary(NAME_BYTES_MAX)].into(),
         keyword: "additionalProperties".into(),
         problem: format!("{} declares no such field{advice}", table.name),
     }

@@ -76,7 +76,7 @@ fn defaults_reach_stored_records_at_any_depth() {
     let indexes = json!([{"fields": ["look.theme"]}, {"fields": ["look.code"], "unique": true}]);
     let s = with_tables(json!({"t": {"indexes": indexes}}));
     write(&s, [create("t", "a", json!({"look": {"code": 1}})), create("t", "b", json!({"archived": true}))]);
-    let look = json!({"properties": {"theme": {"default": "dark"}}});
+    let look = json!({"properties": {"theme": {"default": "dark"}, "code": {}}});
     let properties = json!({"archived": {"type": "boolean", "default": false}, "look": look});
     let mut tables = json!({"t": {"schema": {"properties": properties}, "indexes": indexes}});
     assert!(set_schema(&s, json!({"tables": tables})).unwrap().warnings[0].contains("default of archived"));

@@ -122,6 +122,37 @@ fn a_table_with_properties_is_closed_unless_it_says_otherwise() {
 }
 
 #[test]
+fn a_nested_object_with_properties_is_closed_too() {
+    let place = json!({"properties": {"city": {}}});
+    let properties = json!({
+        "address": place,
+        "stops": {"type": "array", "items": place},
+        "extra": {"properties": {"city": {}}, "additionalProperties": true},
+        "free": {"type": "object"},
+    });
+    let tables = json!({"t": {"schema": {"properties": properties}}});
+    let s = with_schema(json!({"tables": tables}));
+    write(&s, [create("t", "old", json!({"stops": [{"city": "A"}, {"zip": 1}]}))]);
+    s.ask::<SetSchemaRequest>(json!({"database": "app", "edition": 2027, "tables": tables})).unwrap();
+    for (part, value, error) in [
+        ("record", json!({"address": {"citty": "B"}}), "address.citty: t declares no such field. Did you mean city?"),
+        ("record", json!({"address": {"zip": 1}}), "address.zip: t declares no such field"),
+        ("record", json!({"stops": [{"city": "B"}, {"town": "C"}]}), "stops.1.town: t declares no such field"),
+        ("add", json!({"stops": [{"town": "C"}]}), "stops.0.town: t declares no such field"),
+    ] {
+        let change = json!({"op": "update", "table": "t", "id": "old", part: value});
+        refused(transact(&s, None, &[change]), INVALID_RECORD, error);
+    }
+    for (query, error) in [("address.zip == null", "no field address.zip"), ("stops.town == 1", "no field stops.town")]
+    {
+        refused(ask(&s, query), BAD_QUERY, error);
+    }
+    write(&s, [update("t", "old", json!({"stops": [{"zip": 1}, {"city": "B"}]}))]);
+    write(&s, [create("t", "new", json!({"address": {"city": "B"}, "extra": {"zip": 1}, "free": {"zip": 1}}))]);
+    assert_eq!(matching(&s, "address.city == 'B' and extra.zip == 1 and free.zip == 1"), "new");
+}
+
+#[test]
 fn queries_and_rules_convert_constants_to_the_declared_type() {
     let properties = json!({
         "age": {"type": "integer"},

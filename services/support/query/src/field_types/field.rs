@@ -110,6 +110,15 @@ impl FieldType {
         self.field(name).or(self.others.as_deref()).or_else(|| self.items.as_ref()?.member(name))
     }
 
+    /// Returns this object, or that of a list's items, if it has properties and says nothing about other fields.
+    pub fn closed_object(&self) -> Option<&FieldType> {
+        match self.others {
+            Some(_) => None,
+            None if self.has_properties => Some(self),
+            None => self.items.as_ref()?.closed_object(),
+        }
+    }
+
     pub(super) fn is_impossible(&self) -> bool {
         self.excluded & ANY == ANY
     }
