@@ -42,6 +42,8 @@ pub struct Policy {
     pub trusts_recorded_migrations: bool,
     /// The upgrade of a package needs `--force` if its new code may not find a field that records hold.
     pub guards_fields_of_packages: bool,
+    /// A push needs `--force` if open pages could leave out a filled field that a read rule uses.
+    pub guards_filled_fields: bool,
     /// A project with users gives its edition to the sign-in options even without a `[sign_in]`.
     pub implies_sign_in: bool,
 }
@@ -66,6 +68,7 @@ impl Policy {
             refuses_cancelled_conversions: since_2027,
             trusts_recorded_migrations: since_2027,
             guards_fields_of_packages: since_2027,
+            guards_filled_fields: since_2027,
             implies_sign_in: since_2027,
         }
     }

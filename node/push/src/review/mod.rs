@@ -4,6 +4,7 @@
 pub mod adoption;
 pub mod backlog;
 mod drops;
+mod fills;
 mod outdated;
 pub mod pinned;
 pub mod push;

@@ -1,6 +1,6 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{adoption, drops, outdated, pinned, survey};
+use super::{adoption, drops, fills, outdated, pinned, survey};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
@@ -15,6 +15,7 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
         Kind::Database => drops::objections(api, entry, migrations)
             .into_iter()
             .chain(adoption::objection(api, entry, migrations))
+            .chain(fills::objections(entry, migrations))
             .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
         _ => vec![],

@@ -131,7 +131,7 @@ fn is_at_key_of_request(before: &str) -> bool {
     callee.and_then(|code| code.split_whitespace().next_back()).is_some_and(|callee| callee.starts_with("commons."))
 }
 
-fn has_word(source: &str, name: &str) -> bool {
+pub fn has_word(source: &str, name: &str) -> bool {
     !positions(source, name).is_empty()
 }
 

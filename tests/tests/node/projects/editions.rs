@@ -175,6 +175,25 @@ async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted()
 }
 
 #[tokio::test]
+async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2027).await?;
+    let fill = "export const table = 'shop/items', fills = ['tier'], convert = ({ price }) => ({ tier: price })";
+    project.write("migrations/0001-tier.js", fill)?;
+    let rules = "rules = { read = 'tier != 3', create = 'true' }\n";
+    for schema in ["properties.tier = {}", "required = ['tier']\nschema.properties.tier.default = 1"] {
+        let file = SHOP
+            .replace("schema.properties = { price = {}, sold.format = 'date-time' }", "schema.properties.price = {}");
+        project.write("commons.toml", format!("edition = 2027\n{file}{rules}schema.{schema}"))?;
+        assert_has(&project.refused("push")?, &["without tier, which a read rule uses", "Nothing was changed"]);
+    }
+    project.write_shop(2027, &format!("{rules}schema.required = ['tier']"))?;
+    project.done("push")?;
+    assert_eq!(project.tea().await?["tier"], 3);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_cancelled_conversion_does_not_resume_by_itself() -> Result<()> {
     let node = node().await?;
     let project = Project::shop(&node, 2027).await?;
