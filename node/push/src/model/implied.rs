@@ -1,6 +1,7 @@
 //! Spells out what a database's edition implies, so that the definitions of two releases can be compared and merged.
 
 use super::database::{Database, Table};
+use super::edition::Policy;
 use super::json_schema;
 use crate::document::{Object, to_object};
 use service_support_query::field_types::{self, Openness, TableTypes};
@@ -43,6 +44,7 @@ impl Database {
             return;
         }
         let types = self.field_types();
+        let releases = Vec::from_iter(originals.iter().map(|original| (original.policy(), original.field_types())));
         let originals = originals.iter().filter(|original| original.edition == self.edition);
         let originals = Vec::from_iter(originals.map(|original| (original, original.with_explicit_schemas())));
         for (name, table) in self.tables_mut() {
@@ -51,9 +53,18 @@ impl Database {
                 table.schema = original.table(name).schema.clone();
                 continue;
             }
-            // A nested object that only one release describes must take the other's names too.
+            let own = table.clone();
+            let is_open_in = |(policy, tables): &(Policy, BTreeMap<String, TableTypes>), path: &[String]| {
+                let Some(release) = tables.get(name) else { return false };
+                let is_open_as = |field: &str| release.record.is_open_at(&[&[field.to_string()], &path[1..]].concat());
+                !policy.closes_tables || own.names(&path[0]).into_iter().any(is_open_as)
+            };
+            // A nested object takes any name if the whole stage does, or if that object does in one of the releases.
+            let is_open = |path: &[String]| {
+                types[name].openness == Openness::Unstated || releases.iter().any(|release| is_open_in(release, path))
+            };
             if table.schema.is_object() {
-                json_schema::open_nested_objects(table.schema.edit());
+                json_schema::open_nested_objects(table.schema.edit(), &[], &is_open);
             }
             if types[name].openness == Openness::Unstated {
                 table.schema.edit()[OTHERS] = true.into();

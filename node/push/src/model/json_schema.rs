@@ -136,23 +136,24 @@ pub(crate) fn remove_defaults(schema: &mut Value, is_chosen: &dyn Fn(&str) -> bo
     });
 }
 
-/// Lets the objects inside a record take other names than their properties, unless they say what becomes of those.
-pub(crate) fn open_nested_objects(schema: &mut Value) {
-    open_objects(schema, false);
-}
-
-fn open_objects(schema: &mut Value, is_nested: bool) {
+/// Lets the objects at the chosen paths take other names than their properties, unless they say what becomes of those.
+/// `path` leads from the record to `schema`.
+pub(crate) fn open_nested_objects(schema: &mut Value, path: &[String], is_chosen: &dyn Fn(&[String]) -> bool) {
     let Value::Object(keywords) = schema else { return };
     let is_stated = ["additionalProperties", "unevaluatedProperties"].iter().any(|it| keywords.contains_key(*it));
-    if is_nested && keywords.contains_key("properties") && !is_stated {
+    if !path.is_empty() && keywords.contains_key("properties") && !is_stated && is_chosen(path) {
         keywords.insert("additionalProperties".into(), true.into());
     }
+    let below = |name: &str| [path, &[name.to_string()]].concat();
     for (keyword, value) in keywords {
         match (keyword.as_str(), value) {
-            ("properties", Value::Object(all)) => all.values_mut().for_each(|field| open_objects(field, true)),
-            ("items" | "additionalProperties", inner) => open_objects(inner, true),
+            ("properties", Value::Object(all)) => {
+                all.iter_mut().for_each(|(name, field)| open_nested_objects(field, &below(name), is_chosen));
+            }
+            ("additionalProperties", others) => open_nested_objects(others, &below(""), is_chosen),
+            ("items", item) => open_nested_objects(item, path, is_chosen),
             ("allOf" | "anyOf" | "oneOf", Value::Array(parts)) => {
-                parts.iter_mut().for_each(|part| open_objects(part, is_nested));
+                parts.iter_mut().for_each(|part| open_nested_objects(part, path, is_chosen));
             }
             _ => {}
         }

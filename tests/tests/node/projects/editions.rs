@@ -178,6 +178,8 @@ async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted()
 async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
     let node = node().await?;
     let project = Project::shop(&node, 2027).await?;
+    project.write_shop(2027, "rules.create = 'true'")?;
+    project.done("push")?;
     let fill = "export const table = 'shop/items', fills = ['tier'], convert = ({ price }) => ({ tier: price })";
     project.write("migrations/0001-tier.js", fill)?;
     let rules = "rules = { read = 'tier != 3', create = 'true' }\n";

@@ -79,25 +79,33 @@ fn a_stage_admits_the_fields_of_both_releases_and_no_others() {
 }
 
 #[test]
-fn a_stage_admits_the_nested_names_of_both_releases() {
-    let database = |edition: i32, address: &Value| {
+fn a_stage_admits_the_nested_names_of_both_releases_and_no_others() {
+    let database = |edition: i32, address: &Value, field: &str| {
         let stops = json!({"type": "array", "items": address});
-        let table = json!({"schema": {"properties": {"address": address, "stops": stops}}});
+        let table = json!({"schema": {"properties": {"address": address, "stops": stops, field: {}}}});
         Database::parse(json!({"edition": edition, "tables": {"t": table}}))
     };
     let [city, zip] = ["city", "zip"].map(|name| json!({"properties": {name: {"type": "string"}}}));
     let free = json!({"type": "object"});
-    for (edition, old, new) in [(2027, &zip, &city), (2027, &free, &city), (2027, &city, &free), (2026, &city, &city)] {
-        let (old, new) = (database(edition, old), database(2027, new));
+    // The last column says whether a stage admits `city`, `zip` and another name.
+    for (edition, old, new, expected) in [
+        (2027, &city, &city, [true, false, false]),
+        (2027, &zip, &city, [true, true, false]),
+        (2027, &free, &city, [true; 3]),
+        (2027, &city, &free, [true; 3]),
+        (2026, &city, &city, [true; 3]),
+    ] {
+        let (old, new) = (database(edition, old, "a"), database(2027, new, "b"));
         let switched = relax::switched(&relax::prepared(&old, &new, true), &new);
         for stage in [relax::abandoned(&old, &switched), switched] {
             let (api, _) = account(&[]);
             api.write(db::SET_SCHEMA, Both("app".into(), stage.clone())).unwrap();
-            for place in [json!({"city": "x"}), json!({"zip": "x"})] {
-                let request = json!({"table": "app/t", "record": {"address": place, "stops": [place]}});
-                let created = api.write(command::<_, Value>("db.Create"), request);
-                assert!(created.is_ok(), "{place} in {}", to_json(&stage));
-            }
+            let admits = |record: Value| {
+                api.write(command::<_, Value>("db.Create"), json!({"table": "app/t", "record": record})).is_ok()
+            };
+            let names = ["city", "zip", "other"];
+            assert_eq!(names.map(|name| admits(json!({"address": {name: "x"}}))), expected, "{}", to_json(&stage));
+            assert_eq!(names.map(|name| admits(json!({"stops": [{name: "x"}]}))), expected, "{}", to_json(&stage));
         }
     }
 }

@@ -68,7 +68,7 @@ pub fn is_named(write: &TableWrite, name: &str) -> bool {
     write.record.0.contains_key(name) || write.unset.iter().any(|other| other == name)
 }
 
-/// Returns the record that the caller asks for. A new record also gets its defaults.
+/// Returns the record that the caller asks for. A new record also gets its defaults, and so may a new object.
 pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) -> Result<Data> {
     let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
     data.retain(|name, _| !write.unset.contains(name));
@@ -80,6 +80,13 @@ pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) ->
     if old.is_none() {
         table.fill_defaults(&mut data, Defaults::All);
         table.declared.fill(&mut data);
+    }
+    if let Some(old) = old.filter(|_| table.policy.defaults_backfill) {
+        for (name, value) in write.record.0.iter().filter(|(name, it)| it.is_object() && old.get(*name) != Some(it)) {
+            let mut alone = Data::from_iter([(name.clone(), value.clone())]);
+            table.fill_defaults(&mut alone, Defaults::All);
+            data.extend(alone.remove_entry(name));
+        }
     }
     for (name, by) in &write.increment.0 {
         let sum = sum(data.get(name).unwrap_or(&Value::Null), by);

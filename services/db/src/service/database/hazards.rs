@@ -5,7 +5,7 @@ use super::{names, shape, tombstones};
 use crate::service::table::part::Part;
 use sdk::{Read, Result};
 use serde_json::Value;
-use service_support_query::field_types::Kind;
+use service_support_query::field_types::{FieldType, Kind};
 use std::collections::BTreeSet;
 
 /// Describes the hazards of `schema`, which replaces `old`.
@@ -17,6 +17,9 @@ pub fn of(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec
         shape::visit_keywords(&place, names::shape_of(table).0, &mut |place, keyword, value| {
             found.extend(advice(keyword, value).map(|advice| format!("{place}: {keyword} has no effect. {advice}")));
         });
+        found.extend(default_in_list(&table.types.record, false).map(|path| {
+            format!("{place}: the default of {path} has no effect, because it is inside a list. Send the value instead")
+        }));
     }
     // Otherwise every table that is left out has a warning already.
     if schema.policy.refuses_hazards {
@@ -62,6 +65,15 @@ fn advice(keyword: &str, value: &Value) -> Option<&'static str> {
         }
         _ => None,
     }
+}
+
+/// Returns the path of the first field of a list's items that has a default.
+fn default_in_list(value: &FieldType, is_in_list: bool) -> Option<String> {
+    let in_field = |(name, field): (&str, &FieldType)| match field.default {
+        Some(_) if is_in_list => Some(name.to_string()),
+        _ => Some(format!("{name}.{}", default_in_list(field, is_in_list)?)),
+    };
+    value.fields().find_map(in_field).or_else(|| default_in_list(value.items.as_ref()?, true))
 }
 
 /// Reports an earlier table that `schema` leaves out although its records refer to a table that stays.

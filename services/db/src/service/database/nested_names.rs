@@ -3,23 +3,24 @@
 use super::schema::TableSchema;
 use serde_json::Value;
 use service_support_query::field_types::FieldType;
-use std::collections::BTreeMap;
 
-/// The first use of an undeclared name.
+/// A longer name is cut in a path, because many paths can share it.
+const NAME_CHARS_MAX: usize = 64;
+
+/// A use of an undeclared name.
 pub struct Undeclared<'a> {
     /// The path with the positions in lists, such as `steps.0.titel`.
     pub path: String,
     pub name: &'a str,
     /// The type of the object that has the name.
     pub object: &'a FieldType,
+    /// The path without positions, and the value as JSON. They stay the same when lists or keys are reordered.
+    pub entry: (Vec<&'a str>, String),
 }
 
-/// Undeclared names by their paths without positions, so that they stay the same when a list is reordered.
-pub type Found<'a> = BTreeMap<Vec<&'a str>, Undeclared<'a>>;
-
 /// Returns the undeclared names in the value of a top-level field, if the policy refuses them.
-pub fn undeclared<'a>(table: &'a TableSchema, field: &'a str, value: &'a Value) -> Found<'a> {
-    let mut found = Found::new();
+pub fn undeclared<'a>(table: &'a TableSchema, field: &str, value: &'a Value) -> Vec<Undeclared<'a>> {
+    let mut found = vec![];
     if table.policy.closes_tables
         && (value.is_object() || value.is_array())
         && let Some(declared) = table.types.get(field)
@@ -34,7 +35,7 @@ fn search<'a>(
     value: &'a Value,
     names: &mut Vec<&'a str>,
     path: &dyn Fn() -> String,
-    found: &mut Found<'a>,
+    found: &mut Vec<Undeclared<'a>>,
 ) {
     if let (Some(item_type), Some(items)) = (&declared.items, value.as_array()) {
         for (at, item) in items.iter().enumerate() {
@@ -42,12 +43,14 @@ fn search<'a>(
         }
     }
     for (name, inner) in value.as_object().into_iter().flatten() {
-        let path = || format!("{}.{name}", path());
+        let path = || format!("{}.{name:.NAME_CHARS_MAX$}", path());
         names.push(name);
         if let Some(member) = declared.member(name) {
             search(member, inner, names, &path, found);
         } else if let Some(object) = declared.closed_object() {
-            found.entry(names.clone()).or_insert_with(|| Undeclared { path: path(), name, object });
+            let mut sorted = inner.clone();
+            sorted.sort_all_objects();
+            found.push(Undeclared { path: path(), name, object, entry: (names.clone(), sorted.to_string()) });
         }
         names.pop();
     }

@@ -257,8 +257,8 @@ impl TableSchema {
                 self.name
             ));
         }
-        let nested = data.iter().find_map(|(name, value)| nested_names::undeclared(self, name, value).pop_first());
-        Some(format!("{:.256}: {} declares no such field. Declare it, or remove it", nested?.1.path, self.name))
+        let nested = data.iter().find_map(|(name, value)| nested_names::undeclared(self, name, value).pop());
+        Some(format!("{:.256}: {} declares no such field. Declare it, or remove it", nested?.path, self.name))
     }
 
     fn validator(&self) -> Option<Result<&Validator, &String>> {

@@ -9,6 +9,7 @@ use crate::service::table::part;
 use sdk::prelude::*;
 use service_support_query::field_types::FieldType;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use wire::failed_at::{BadField, FailedAt};
 
 /// An error lists this many undeclared fields, and this much of each name.
@@ -72,15 +73,15 @@ pub fn prepare<'a, 'b>(
     }
     let mut bad: Vec<BadField> =
         unknown.into_iter().take(LISTED_MAX).map(|name| undeclared(table, &table.types.record, name, name)).collect();
-    for (field, value) in write.record.0.iter().chain(&write.add.0) {
+    for (field, value) in write.record.0.iter().chain(&write.add.0).chain(&write.remove.0) {
         let mut nested = nested_names::undeclared(table, field, value);
         if !nested.is_empty()
             && let Some(held) = readable()?.and_then(|stored| stored.get(field))
         {
-            let held = nested_names::undeclared(table, field, held);
-            nested.retain(|names, _| !held.contains_key(names));
+            let held = BTreeSet::from_iter(nested_names::undeclared(table, field, held).into_iter().map(|it| it.entry));
+            nested.retain(|it| !held.contains(&it.entry));
         }
-        let listed = nested.values().take(LISTED_MAX - bad.len());
+        let listed = nested.iter().take(LISTED_MAX - bad.len());
         bad.extend(listed.map(|it| undeclared(table, it.object, it.name, &it.path)));
     }
     let Some(first) = bad.first() else { return Ok(write) };

@@ -87,7 +87,8 @@ fn defaults_reach_stored_records_at_any_depth() {
         assert_eq!(records(&s, None, "t")[1], json!({"id": "b", "archived": true}));
         settle(&s);
     }
-    write(&s, [create("t", "c", json!({"look": {}}))]);
+    write(&s, [create("t", "c", json!({"look": {}})), update("t", "b", json!({"look": {"code": 2}}))]);
+    assert_eq!(matching(&s, "look.theme == 'dark'"), "abc", "an object that an update sets gets its defaults too");
     tables["t"]["schema"]["properties"]["look"]["properties"]["code"] = json!({"default": 1});
     refused(set_schema(&s, json!({"tables": tables})), BAD_SCHEMA, "could break the unique index look.code");
 }

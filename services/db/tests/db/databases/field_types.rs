@@ -138,6 +138,8 @@ fn a_nested_object_with_properties_is_closed_too() {
         ("record", json!({"address": {"citty": "B"}}), "address.citty: t declares no such field. Did you mean city?"),
         ("record", json!({"address": {"zip": 1}}), "address.zip: t declares no such field"),
         ("record", json!({"stops": [{"city": "B"}, {"town": "C"}]}), "stops.1.town: t declares no such field"),
+        ("record", json!({"stops": [{"zip": 2}]}), "stops.0.zip: t declares no such field"),
+        ("remove", json!({"stops": [{"town": "A"}]}), "stops.0.town: t declares no such field"),
         ("add", json!({"stops": [{"town": "C"}]}), "stops.0.town: t declares no such field"),
     ] {
         let change = json!({"op": "update", "table": "t", "id": "old", part: value});
@@ -183,6 +185,7 @@ fn schemas_that_mislead_are_refused_and_only_warned_of_under_2026() {
     let slugs = json!({"indexes": [{"fields": ["slug"], "unique": true}], "rules": {"create": "true"}});
     for (mut schema, words) in [
         (with(json!({"readOnly": true})), "readOnly has no effect"),
+        (with(json!({"items": {"properties": {"state": {"default": "due"}}}})), "state has no effect"),
         (with(json!({"writeOnly": true})), "a table with its own rules"),
         (wrong_value, "its enum lacks"),
         (json!({"lookups": {"own": "t.slug where owner == $user"}, "tables": {"t": slugs}}), "Look up the id"),

@@ -119,6 +119,22 @@ impl FieldType {
         }
     }
 
+    /// Whether the object that `path` leads to can have undeclared names, although objects with properties are closed.
+    pub fn is_open_at(&self, path: &[String]) -> bool {
+        if !self.allows_list_or_object() {
+            return false;
+        }
+        match path.split_first() {
+            Some((name, rest)) => {
+                self.member(name).map_or_else(|| self.closed_object().is_none(), |it| it.is_open_at(rest))
+            }
+            None => match (&self.others, &self.items) {
+                (Some(others), _) => !others.is_impossible(),
+                (None, items) => !self.has_properties && items.as_ref().is_none_or(|items| items.is_open_at(&[])),
+            },
+        }
+    }
+
     pub(super) fn is_impossible(&self) -> bool {
         self.excluded & ANY == ANY
     }
