@@ -80,6 +80,9 @@ pub const PROBES: &[Probe] = &[
     ("image", "A picture", |on, age| {
         opens(on, age, &call(on, "Upload", json!({"name": "a.gif", "base64": GIF, "ttl": CHOSEN_SECS})))
     }),
+    ("image", "A public picture in HTTP caches", |on, age| {
+        may_be_cached(on, age, &call(on, "Upload", json!({"name": "a.gif", "base64": GIF})))
+    }),
     ("image", "A signed link", |on, age| {
         call(on, "Upload", json!({"name": "a.gif", "base64": GIF, "private": true}));
         opens(on, age, &call(on, "Link", json!({"name": "a.gif", "ttl": CHOSEN_SECS})))
