@@ -1,7 +1,8 @@
 //! Keeps a page of an earlier release from creating records that lack a filled field on which read access depends.
 
-use super::waiting::has_word;
+use super::waiting::positions;
 use crate::model::database::Database;
+use crate::model::kind::normal;
 use crate::model::migration::Migration;
 use crate::model::step::Entry;
 
@@ -18,7 +19,9 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
         for field in converters.flat_map(|converter| &converter.fills) {
             // A default would hide the omission, and need not be what the migration computes.
             let is_demanded = types.get(field).is_some_and(|it| it.is_required && it.default.is_none());
-            if !is_demanded && decides_reads(new, field) {
+            let setter = new.table(name).fields.get(field).map_or("", |setter| setter.trim());
+            let is_set_by_pages = !["server", "creator", "created_at", "updated_at"].contains(&setter);
+            if is_set_by_pages && !is_demanded && decides_reads(new, name, field) {
                 found.push(format!(
                     "a page that is still open can create records in {table} without {field}, which a read rule uses. \
                      Make {field} required, without a default"
@@ -29,8 +32,38 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
     found
 }
 
-/// Returns whether a read rule or a lookup has this name. Those of other tables can reach it through references.
-fn decides_reads(database: &Database, field: &str) -> bool {
-    let rules = database.tables.iter().map(|(_, table)| table.rules.read.as_str());
-    rules.chain(database.lookups.values().map(|lookup| lookup.as_str())).any(|text| has_word(text, field))
+/// Returns whether a read rule or a lookup may test a field of `table`.
+fn decides_reads(database: &Database, table: &str, field: &str) -> bool {
+    let rules = database.tables.iter().map(|(name, it)| (name.as_str(), it.rules.read.as_str()));
+    let lookups = database.lookups.values().filter_map(|lookup| lookup.split_once('.'));
+    rules.chain(lookups).any(|(tested, text)| {
+        positions(text, field).into_iter().any(|at| match text[..at].chars().next_back() {
+            Some('$') => false,
+            // A reference can lead from any table to this one.
+            Some('.') => true,
+            _ => normal(tested.trim()) == normal(table),
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::Document;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_test_of_the_tables_own_field_decides_reads() {
+        for (own, other, lookup, expected) in [
+            ("user == $user", "true", "other.id", true),
+            ("owner == $user", "true", "other.id", false),
+            ("true", "user == $user", "other.user where user == $user", false),
+            ("true", "item.user == $user", "other.id", true),
+            ("true", "true", "items.id where user == $user", true),
+        ] {
+            let tables = json!({"items": {"rules": {"read": own}}, "other": {"rules": {"read": other}}});
+            let database = Database::parse(json!({"tables": tables, "lookups": {"mine": lookup}}));
+            assert_eq!(decides_reads(&database, "items", "user"), expected, "{own}; {other}; {lookup}");
+        }
+    }
 }

@@ -131,12 +131,12 @@ fn is_at_key_of_request(before: &str) -> bool {
     callee.and_then(|code| code.split_whitespace().next_back()).is_some_and(|callee| callee.starts_with("commons."))
 }
 
-pub fn has_word(source: &str, name: &str) -> bool {
+fn has_word(source: &str, name: &str) -> bool {
     !positions(source, name).is_empty()
 }
 
 /// Returns where a name appears as a whole word.
-fn positions(source: &str, name: &str) -> Vec<usize> {
+pub fn positions(source: &str, name: &str) -> Vec<usize> {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
     let is_word = |at: usize| !source[..at].ends_with(is_letter) && !source[at + name.len()..].starts_with(is_letter);
     source.match_indices(name).map(|(at, _)| at).filter(|at| is_word(*at)).collect()

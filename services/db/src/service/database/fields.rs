@@ -68,6 +68,18 @@ pub fn is_named(write: &TableWrite, name: &str) -> bool {
     write.record.0.contains_key(name) || write.unset.iter().any(|other| other == name)
 }
 
+/// Returns the objects with which an update replaces top-level fields, with their defaults.
+fn new_objects_with_defaults(table: &TableSchema, old: &Data, written: &Data) -> Data {
+    let is_new_object = |name: &str| written.get(name).is_some_and(|it| it.is_object() && old.get(name) != Some(it));
+    let objects = written.iter().filter(|(name, _)| is_new_object(name));
+    let mut objects: Data = objects.map(|(name, value)| (name.clone(), value.clone())).collect();
+    if !objects.is_empty() {
+        table.fill_defaults(&mut objects, Defaults::All);
+        objects.retain(|name, _| is_new_object(name));
+    }
+    objects
+}
+
 /// Returns the record that the caller asks for. A new record also gets its defaults, and so may a new object.
 pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) -> Result<Data> {
     let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
@@ -82,11 +94,7 @@ pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) ->
         table.declared.fill(&mut data);
     }
     if let Some(old) = old.filter(|_| table.policy.defaults_backfill) {
-        for (name, value) in write.record.0.iter().filter(|(name, it)| it.is_object() && old.get(*name) != Some(it)) {
-            let mut alone = Data::from_iter([(name.clone(), value.clone())]);
-            table.fill_defaults(&mut alone, Defaults::All);
-            data.extend(alone.remove_entry(name));
-        }
+        data.extend(new_objects_with_defaults(table, old, &write.record.0));
     }
     for (name, by) in &write.increment.0 {
         let sum = sum(data.get(name).unwrap_or(&Value::Null), by);

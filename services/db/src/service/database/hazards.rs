@@ -18,7 +18,7 @@ pub fn of(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec
             found.extend(advice(keyword, value).map(|advice| format!("{place}: {keyword} has no effect. {advice}")));
         });
         found.extend(default_in_list(&table.types.record, false).map(|path| {
-            format!("{place}: the default of {path} has no effect, because it is inside a list. Send the value instead")
+            format!("{place}: the default of {path} has no effect in a list. Give the items a schema without it")
         }));
     }
     // Otherwise every table that is left out has a warning already.

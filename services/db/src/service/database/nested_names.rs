@@ -3,6 +3,7 @@
 use super::schema::TableSchema;
 use serde_json::Value;
 use service_support_query::field_types::FieldType;
+use wire::exact;
 
 /// A longer name is cut in a path, because many paths can share it.
 const NAME_CHARS_MAX: usize = 64;
@@ -42,7 +43,7 @@ fn search<'a>(
             search(item_type, item, names, &|| format!("{}.{at}", path()), found);
         }
     }
-    for (name, inner) in value.as_object().into_iter().flatten() {
+    for (name, inner) in value.as_object().filter(|_| exact::digits(value).is_none()).into_iter().flatten() {
         let path = || format!("{}.{name:.NAME_CHARS_MAX$}", path());
         names.push(name);
         if let Some(member) = declared.member(name) {

@@ -155,6 +155,28 @@ fn a_nested_object_with_properties_is_closed_too() {
 }
 
 #[test]
+fn a_nested_object_admits_the_names_of_every_branch_and_choice() {
+    let place = json!({"type": "object", "properties": {"city": {}}});
+    let adds = |name: &str| json!({"properties": {"address": {"properties": {name: {}}}}});
+    let properties = json!({
+        "address": place,
+        "either": {"anyOf": [place, {"type": "object"}]},
+        "nullable": {"anyOf": [place, {"type": "null"}]},
+        "amount": {"anyOf": [place, {"type": "integer"}]},
+        "stops": {"anyOf": [{"items": {"properties": {"state": {"default": "due"}}}}, {"type": "null"}]},
+    });
+    let schema = json!({"properties": properties, "if": true, "then": adds("zip"), "anyOf": [adds("state"), true]});
+    let s = with_schema(json!({"edition": 2027, "tables": {"t": {"schema": schema}}}));
+    let big = wire::exact::integer("25000000000000000001");
+    let record = json!({"address": {"zip": 1, "state": 2}, "either": {"zip": 1}, "amount": big});
+    write(&s, [create("t", "a", record)]);
+    for field in ["address", "nullable"] {
+        let misspelt = create("t", "b", json!({field: {"citty": "B"}}));
+        refused(transact(&s, None, &[misspelt]), INVALID_RECORD, "declares no such field");
+    }
+}
+
+#[test]
 fn queries_and_rules_convert_constants_to_the_declared_type() {
     let properties = json!({
         "age": {"type": "integer"},

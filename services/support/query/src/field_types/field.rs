@@ -162,8 +162,25 @@ impl FieldType {
             own.extend(theirs);
             own
         });
+        let takes_any_object = [&*self, &other].iter().any(|it| it.excluded & OBJECT == 0 && !it.has_properties);
         self.excluded &= other.excluded;
         self.merge_members(other, FieldType::unite);
+        self.has_properties &= !takes_any_object;
+    }
+
+    /// Declares the names that a `branch` adds to closed objects. It may not apply, so it narrows nothing.
+    pub(super) fn add_nested_names(&mut self, branch: FieldType) {
+        if let (Some(own), Some(theirs)) = (&mut self.items, branch.items) {
+            own.add_nested_names(*theirs);
+        }
+        let is_closed = self.has_properties && self.others.is_none();
+        for (name, theirs) in branch.fields {
+            match self.fields.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, own)) => own.add_nested_names(theirs),
+                None if is_closed => self.fields.push((name, FieldType::default())),
+                None => {}
+            }
+        }
     }
 
     fn take_values(&mut self) -> Option<Vec<Value>> {

@@ -39,15 +39,21 @@ impl Compiler<'_> {
         for keyword in ["anyOf", "oneOf"] {
             let mut choice = self.choice(list(&schema[keyword]).iter(), depth + 1);
             // What one choice says about a field must not narrow the type that it has in all of them.
-            choice.fields.retain(|(name, _)| own.field(name).is_none_or(|known| known.excluded == 0));
+            for (name, field) in std::mem::take(&mut choice.fields) {
+                match own.field(&name) {
+                    Some(known) if known.excluded != 0 => own.declare(&name).add_nested_names(field),
+                    _ => choice.fields.push((name, field)),
+                }
+            }
             own.intersect(choice);
         }
         let dependent = schema["dependentSchemas"].as_object().into_iter().flat_map(|all| all.values());
         let branches = ["then", "else"].into_iter().filter_map(|keyword| schema.get(keyword)).chain(dependent);
         // A branch may not apply, so it only adds fields.
         for (name, field) in self.choice(branches, depth + 1).fields {
-            if own.field(&name).is_none() {
-                own.fields.push((name, FieldType { values: None, ..field }));
+            match own.field(&name) {
+                Some(_) => own.declare(&name).add_nested_names(field),
+                None => own.fields.push((name, FieldType { values: None, ..field })),
             }
         }
         own
@@ -76,6 +82,7 @@ impl Compiler<'_> {
         for choice in choices {
             let mut one = self.schema(choice, depth);
             make_optional(&mut one);
+            remove_defaults(&mut one);
             match &mut united {
                 Some(united) => united.unite(one),
                 None => united = Some(one),
@@ -85,11 +92,16 @@ impl Compiler<'_> {
     }
 }
 
-/// Removes the requirements and defaults of one of several choices. `db` applies no default of a choice.
+/// Removes the requirements of one of several choices.
 fn make_optional(field: &mut FieldType) {
     field.is_required = false;
-    field.default = None;
     field.fields.iter_mut().for_each(|(_, inner)| make_optional(inner));
+}
+
+/// Removes the defaults of one of several choices, which `db` does not apply.
+fn remove_defaults(field: &mut FieldType) {
+    field.default = None;
+    field.fields.iter_mut().map(|(_, inner)| inner).chain(field.items.as_deref_mut()).for_each(remove_defaults);
 }
 
 /// Reads the keywords that have no subschemas.
