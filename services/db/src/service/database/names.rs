@@ -51,7 +51,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     }
     let undeclared = match table.types.openness != Openness::Open && table.refuses_name(&names[0]) {
         true => Some((0, &table.types.record)),
-        false => nested_names::undeclared_in_path(table, &names),
+        false => nested_names::undeclared_in_path(&table.types, &names).filter(|_| table.policy.closes_tables),
     };
     if let Some((at, object)) = undeclared {
         let meant = shape::nearest(&names[at], object.fields().map(|(name, _)| name), 1 + names[at].len() / 3);

@@ -1,8 +1,7 @@
 //! Finds the names inside a field's value that its type does not declare.
 
-use super::schema::TableSchema;
 use serde_json::Value;
-use service_support_query::field_types::FieldType;
+use service_support_query::field_types::{FieldType, TableTypes};
 use wire::exact;
 
 /// A longer name is cut in a path, because many paths can share it.
@@ -19,12 +18,11 @@ pub struct Undeclared<'a> {
     pub entry: (Vec<&'a str>, String),
 }
 
-/// Returns the undeclared names in the value of a top-level field, if the policy refuses them.
-pub fn undeclared<'a>(table: &'a TableSchema, field: &str, value: &'a Value) -> Vec<Undeclared<'a>> {
+/// Returns the undeclared names in the value of a top-level field.
+pub fn undeclared<'a>(types: &'a TableTypes, field: &str, value: &'a Value) -> Vec<Undeclared<'a>> {
     let mut found = vec![];
-    if table.policy.closes_tables
-        && (value.is_object() || value.is_array())
-        && let Some(declared) = table.types.get(field)
+    if (value.is_object() || value.is_array())
+        && let Some(declared) = types.get(field)
     {
         search(declared, value, &mut vec![], &|| field.into(), &mut found);
     }
@@ -58,8 +56,8 @@ fn search<'a>(
 }
 
 /// Returns the position of the first undeclared name in a path of a query, and the type of the object that lacks it.
-pub fn undeclared_in_path<'a>(table: &'a TableSchema, names: &[String]) -> Option<(usize, &'a FieldType)> {
-    let mut declared = table.types.get(names.first()?).filter(|_| table.policy.closes_tables)?;
+pub fn undeclared_in_path<'a>(types: &'a TableTypes, names: &[String]) -> Option<(usize, &'a FieldType)> {
+    let mut declared = types.get(names.first()?)?;
     for (at, name) in names.iter().enumerate().skip(1) {
         match declared.member(name) {
             Some(member) => declared = member,

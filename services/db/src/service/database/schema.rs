@@ -257,8 +257,13 @@ impl TableSchema {
                 self.name
             ));
         }
-        let nested = data.iter().find_map(|(name, value)| nested_names::undeclared(self, name, value).pop());
+        let nested = data.iter().find_map(|(name, value)| self.undeclared_inside(name, value).pop());
         Some(format!("{:.256}: {} declares no such field. Declare it, or remove it", nested?.path, self.name))
+    }
+
+    /// Returns the undeclared names in the value of a top-level field, if the policy refuses them.
+    pub fn undeclared_inside<'a>(&'a self, field: &str, value: &'a Value) -> Vec<nested_names::Undeclared<'a>> {
+        if self.policy.closes_tables { nested_names::undeclared(&self.types, field, value) } else { vec![] }
     }
 
     fn validator(&self) -> Option<Result<&Validator, &String>> {

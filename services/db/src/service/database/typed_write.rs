@@ -2,7 +2,7 @@
 
 use super::fields::Data;
 use super::schema::{Schema, TableSchema};
-use super::{catalog, nested_names, shape, typed_values};
+use super::{catalog, shape, typed_values};
 use crate::api::*;
 use crate::service::table::head::TableState;
 use crate::service::table::part;
@@ -74,11 +74,11 @@ pub fn prepare<'a, 'b>(
     let mut bad: Vec<BadField> =
         unknown.into_iter().take(LISTED_MAX).map(|name| undeclared(table, &table.types.record, name, name)).collect();
     for (field, value) in write.record.0.iter().chain(&write.add.0).chain(&write.remove.0) {
-        let mut nested = nested_names::undeclared(table, field, value);
+        let mut nested = table.undeclared_inside(field, value);
         if !nested.is_empty()
             && let Some(held) = readable()?.and_then(|stored| stored.get(field))
         {
-            let held = BTreeSet::from_iter(nested_names::undeclared(table, field, held).into_iter().map(|it| it.entry));
+            let held = BTreeSet::from_iter(table.undeclared_inside(field, held).into_iter().map(|it| it.entry));
             nested.retain(|it| !held.contains(&it.entry));
         }
         let listed = nested.iter().take(LISTED_MAX - bad.len());
