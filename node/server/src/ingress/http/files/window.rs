@@ -1,7 +1,8 @@
 //! Stores the pieces of an upload with several calls in flight, so that they do not each wait for a round of consensus.
 //!
 //! The window is the pieces that have been read and are not confirmed yet. A service accepts pieces only in order, so
-//! it refuses one that overtakes another. That piece and all later ones are then sent again.
+//! it refuses one that overtakes another. That piece and all later ones are then sent again. Calls that start together
+//! often overtake each other between nodes, so there is a gap between their starts.
 
 use super::pieces::Pieces;
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
@@ -11,6 +12,8 @@ use futures::stream::{FuturesOrdered, StreamExt};
 use sdk::blob::PIECE_BYTES;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 use wire::Error;
 
 /// The most pieces in flight.
@@ -53,6 +56,7 @@ struct Piece {
     end: i64,
     /// Whether an earlier piece was unconfirmed when this one was last sent.
     was_early: bool,
+    sent_at: Instant,
     _memory: Permit,
 }
 
@@ -63,6 +67,10 @@ struct Window<'a, D: Destination> {
     calls: FuturesOrdered<BoxFuture<'a, Result<D::Reply, Error>>>,
     width: usize,
     width_max: usize,
+    /// The time of the quickest successful call so far.
+    quickest: Option<Duration>,
+    /// When the next call may start, if others are in flight.
+    next_start: Instant,
     latest_reply: Option<D::Reply>,
 }
 
@@ -80,6 +88,8 @@ pub async fn store_all_but_last<D: Destination>(
         calls: FuturesOrdered::new(),
         width: 1,
         width_max: if destination.refuses_gaps() { WIDTH_MAX } else { 1 },
+        quickest: None,
+        next_start: Instant::now(),
         latest_reply: None,
     };
     let last = loop {
@@ -87,19 +97,19 @@ pub async fn store_all_but_last<D: Destination>(
         let has_room = room.is_some();
         tokio::select! {
             biased;
-            Some(reply) = window.calls.next() => window.on_reply(reply).await?,
+            Some(reply) = window.next_reply() => window.on_reply(reply).await?,
             piece = pieces.next(), if has_room => match (piece, room) {
                 (Ok((content, false)), Some(memory)) => {
                     let request = destination.encode(at, content)?;
                     at += PIECE_BYTES as i64;
-                    window.unconfirmed.push_back(Piece { request, end: at, was_early: false, _memory: memory });
-                    window.send();
+                    let piece = Piece { request, end: at, was_early: false, sent_at: Instant::now(), _memory: memory };
+                    window.unconfirmed.push_back(piece);
                 }
                 (last, _) => break last,
             },
         }
     };
-    while let Some(reply) = window.calls.next().await {
+    while let Some(reply) = window.next_reply().await {
         window.on_reply(reply).await?;
     }
     Ok(LastPiece { at, content: last?.0, previous: window.latest_reply })
@@ -117,18 +127,33 @@ impl<D: Destination> Window<'_, D> {
         }
     }
 
-    /// Starts calls for the waiting pieces that fit into the window.
-    fn send(&mut self) {
-        for piece in self.unconfirmed.iter_mut().take(self.width).skip(self.calls.len()) {
-            piece.was_early = !self.calls.is_empty();
-            let (destination, request) = (self.destination, piece.request.clone());
-            let call = if piece.was_early {
-                destination.try_store(request).boxed()
-            } else {
-                destination.store(request).boxed()
-            };
-            self.calls.push_back(call);
+    /// Starts calls as they become due, until the first one ends. Returns `None` if every piece is confirmed. Nothing is
+    /// lost if the future is dropped.
+    async fn next_reply(&mut self) -> Option<Result<D::Reply, Error>> {
+        loop {
+            let has_unsent = self.calls.len() < self.width.min(self.unconfirmed.len());
+            if has_unsent && (self.calls.is_empty() || self.next_start <= Instant::now()) {
+                self.send_next();
+                continue;
+            }
+            tokio::select! {
+                biased;
+                reply = self.calls.next() => return reply,
+                () = tokio::time::sleep_until(self.next_start), if has_unsent => {}
+            }
         }
+    }
+
+    /// Starts the call for the first piece that has none.
+    fn send_next(&mut self) {
+        let piece = &mut self.unconfirmed[self.calls.len()];
+        (piece.was_early, piece.sent_at) = (!self.calls.is_empty(), Instant::now());
+        // The calls of a full window start within half the time of one call.
+        self.next_start = piece.sent_at + self.quickest.unwrap_or_default() / (2 * WIDTH_MAX as u32);
+        let (destination, request) = (self.destination, piece.request.clone());
+        let call =
+            if piece.was_early { destination.try_store(request).boxed() } else { destination.store(request).boxed() };
+        self.calls.push_back(call);
     }
 
     /// Handles the result of the call for the first unconfirmed piece.
@@ -141,6 +166,8 @@ impl<D: Destination> Window<'_, D> {
                 if D::received(&reply) == piece.end {
                     self.width = self.width_max.min(self.width + 1);
                 }
+                let took = piece.sent_at.elapsed();
+                self.quickest = Some(self.quickest.map_or(took, |quickest| quickest.min(took)));
                 self.unconfirmed.pop_front();
                 self.latest_reply = Some(reply);
             }
@@ -155,7 +182,6 @@ impl<D: Destination> Window<'_, D> {
             }
             Err(error) => return Err(error),
         }
-        self.send();
         Ok(())
     }
 }

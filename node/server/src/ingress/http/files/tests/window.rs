@@ -98,6 +98,18 @@ async fn an_upload_that_has_reached_a_quota_sends_one_piece_at_a_time() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_piece_is_sent_twice_over_a_long_path_whose_delay_varies_a_little() {
+    let (random, calls) = (Mutex::new(StdRng::seed_from_u64(1)), Arc::new(AtomicUsize::new(0)));
+    let counted = calls.clone();
+    let (ingress, network) = node(Bounds::default(), move || {
+        counted.fetch_add(1, Relaxed);
+        Fate { delay_ms: random.lock().unwrap().random_range(50..53), ..Fate::default() }
+    });
+    assert_eq!(send(&ingress, "PUT", PATH, &[], marked(0..24)).await.0, 200);
+    assert_eq!((calls.load(Relaxed), network.most_in_flight.load(Relaxed)), (25, 8));
+}
+
+#[tokio::test(start_paused = true)]
 async fn pieces_that_are_reordered_or_lost_still_make_the_whole_file() {
     for seed in 0..8 {
         let random = Mutex::new(StdRng::seed_from_u64(seed));
