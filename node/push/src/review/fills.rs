@@ -17,16 +17,21 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
         let table = entry.table_name(name);
         let converters = pending.iter().filter(|it| it.converts(&table)).filter_map(Migration::converter);
         for field in converters.flat_map(|converter| &converter.fills) {
-            // A default would hide the omission, and need not be what the migration computes.
-            let is_demanded = types.get(field).is_some_and(|it| it.is_required && it.default.is_none());
-            let setter = new.table(name).fields.get(field).map_or("", |setter| setter.trim());
-            let is_set_by_pages = !["server", "creator", "created_at", "updated_at"].contains(&setter);
-            if is_set_by_pages && !is_demanded && decides_reads(new, name, field) {
-                found.push(format!(
+            let (is_required, has_default) =
+                types.get(field).map_or((false, false), |it| (it.is_required, it.default.is_some()));
+            let advice = match new.table(name).fields.get(field).map(|setter| setter.trim()) {
+                Some("creator" | "created_at" | "updated_at") => None,
+                // No page can send this field, so only a default can give it a value.
+                Some("server") => (!has_default).then(|| format!("Give {field} a default")),
+                // A default would hide the omission, and need not be what the migration computes.
+                _ => (!is_required || has_default).then(|| format!("Make {field} required, without a default")),
+            };
+            found.extend(advice.filter(|_| decides_reads(new, name, field)).map(|advice| {
+                format!(
                     "a page that is still open can create records in {table} without {field}, which a read rule uses. \
-                     Make {field} required, without a default"
-                ));
-            }
+                     {advice}"
+                )
+            }));
         }
     }
     found
@@ -36,12 +41,15 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
 fn decides_reads(database: &Database, table: &str, field: &str) -> bool {
     let rules = database.tables.iter().map(|(name, it)| (name.as_str(), it.rules.read.as_str()));
     let lookups = database.lookups.values().filter_map(|lookup| lookup.split_once('.'));
+    let table = normal(table);
     rules.chain(lookups).any(|(tested, text)| {
-        positions(text, field).into_iter().any(|at| match text[..at].chars().next_back() {
+        // The conditions inside `any` and `count` test the fields of the table that they name.
+        let reaches_table = normal(tested.trim()) == table || !positions(&normal(text), &table).is_empty();
+        positions(text, field).into_iter().any(|at| match text[..at].trim_end_matches(['"', '`']).chars().next_back() {
             Some('$') => false,
             // A reference can lead from any table to this one.
             Some('.') => true,
-            _ => normal(tested.trim()) == normal(table),
+            _ => reaches_table,
         })
     })
 }
@@ -59,6 +67,8 @@ mod tests {
             ("owner == $user", "true", "other.id", false),
             ("true", "user == $user", "other.user where user == $user", false),
             ("true", "item.user == $user", "other.id", true),
+            ("true", "item.`user` == $user", "other.id", true),
+            ("true", "any(Items.other, user == $user)", "other.id", true),
             ("true", "true", "items.id where user == $user", true),
         ] {
             let tables = json!({"items": {"rules": {"read": own}}, "other": {"rules": {"read": other}}});

@@ -131,8 +131,8 @@ fn of_workflow(api: &Reader, step: &Step, changes: &[String]) -> Result<Vec<Stri
         reasons.extend(scopes.iter().filter(is_withdrawn).map(|scope| format!("withdraws the scope {scope}")));
         if !reasons.is_empty() {
             found.push(format!(
-                "has runs that are pinned to version {version} ({runs}), and this push {}. Let them finish, \
-                 cancel them, or move them with {}, which also works after the push",
+                "has runs that are pinned to version {version} ({runs}), and this push {}. Let them finish or \
+                 cancel them. If they can continue with the new code, push with --force and then move them with {}",
                 reasons.join(" and "),
                 upgrade_command(&entry.name[0], api.installation())
             ));
