@@ -120,7 +120,7 @@ def keys_to(table: str) -> list[str]:
 
 
 class Refused(Exception):
-    """A write changed no row."""
+    """A write was refused without an error from PostgreSQL."""
 
 
 class Postgres:
@@ -167,7 +167,13 @@ class Postgres:
         if write["op"] == "delete":
             self.check(keys_to(table))
         elif user:
-            self.check([f"{table}_{column}_fkey" for column in write["record"] if column in TARGETS])
+            # A foreign key would also check the other records, which may still wait for the commit.
+            self.run("SET LOCAL ROLE NONE")
+            for column in write["record"].keys() & TARGETS.keys():
+                missing = f"{column} IS NOT NULL AND {column} NOT IN (SELECT id FROM {TARGETS[column]})"
+                if self.run(f"SELECT id FROM {table} WHERE id = %s AND {missing}", [write["id"]]).fetchone():
+                    raise Refused("reference")
+            self.become(user)
 
     def transact(self, user: str, writes: list[Json]) -> str:
         try:
