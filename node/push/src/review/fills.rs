@@ -22,7 +22,9 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
             let advice = match new.table(name).fields.get(field).map(|setter| setter.trim()) {
                 Some("creator" | "created_at" | "updated_at") => None,
                 // No page can send this field, so only a default can give it a value.
-                Some("server") => (!has_default).then(|| format!("Give {field} a default")),
+                Some("server") => {
+                    (!has_default).then(|| format!("Give {field} a default that keeps the record private"))
+                }
                 // A default would hide the omission, and need not be what the migration computes.
                 _ => (!is_required || has_default).then(|| format!("Make {field} required, without a default")),
             };

@@ -189,6 +189,8 @@ async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
         project.write("commons.toml", format!("edition = 2027\n{file}{rules}schema.{schema}"))?;
         assert_has(&project.refused("push")?, &["without tier, which a read rule uses", "Nothing was changed"]);
     }
+    project.write_shop(2027, &format!("{rules}fields.tier = 'server'"))?;
+    assert_has(&project.refused("push")?, &["Give tier a default that keeps the record private"]);
     project.write_shop(2027, &format!("{rules}schema.required = ['tier']"))?;
     project.done("push")?;
     assert_eq!(project.tea().await?["tier"], 3);
