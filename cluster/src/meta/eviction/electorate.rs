@@ -138,7 +138,7 @@ fn can_replace(meta: &Meta, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeI
     let (old, new) = (of(&old.current, old.uses_leases), of(&new.replicas, new.uses_leases));
     match old.uses_leases {
         true => old.prevails(is_in) && new.prevails(is_in),
-        false => !new.uses_leases || new.layout.holds_all(is_in),
+        false => !new.uses_leases || !new.layout.may_gain_quorum(&meta.topology, |node| !is_in(node)),
     }
 }
 
@@ -218,6 +218,13 @@ impl Layout {
 
     fn holds_all(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.groups.values().all(|nodes| is_majority(nodes, is_in))
+    }
+
+    /// Whether the nodes of a set could hold half of a group's voters once its moves have gone on. Their learners count
+    /// too, because a group promotes a learner before meta hears of it.
+    fn may_gain_quorum(&self, topology: &Topology, is_in: impl Fn(NodeId) -> bool) -> bool {
+        let placed_there = |group: GroupId| topology.of(group).filter(|placed| is_in(placed.node)).count();
+        self.groups.iter().any(|(group, voters)| placed_there(*group) * 2 >= voters.len())
     }
 
     /// Whether a new electorate with this layout uses leases. It does while any group lacks a voter on one of its nodes,

@@ -219,6 +219,23 @@ fn nodes_without_leases_are_not_evicted_if_a_move_may_have_given_them_a_quorum()
     assert!(plan(&meta, &nodes(&[3, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
 }
 
+#[test]
+fn nodes_without_leases_are_not_evicted_if_they_missed_the_first_electorate_that_uses_them() {
+    let mut meta = joined();
+    // The meta group has moved from n2 to n4. Group 1 has moved from n3 to n4, which its leader could not report.
+    (0..2).for_each(|_| record(&mut meta, &[&[1, 3, 4], &[1, 2, 3]], &[1, 3]));
+    let mut survivors = surveys(&meta, &[1, 3]);
+    for (group, left) in [(0, 2), (1, 3)] {
+        let stay = meta.topology.of(GroupId(group)).filter(|placed| placed.node != NodeId(left));
+        let conf = Conf::of_voters(stay.map(|placed| placed.replica));
+        survivors.iter_mut().for_each(|survey| survey.holdings[usize::from(group)].conf = conf.clone());
+    }
+    assert!(plan(&meta, &nodes(&[2, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
+
+    (0..2).for_each(|_| record(&mut meta, &[&[1, 3, 4], &[1, 2, 4]], &[1, 3, 4]));
+    assert!(!prevails(&meta, &[2, 4]), "leases begin once only one node has missed the change");
+}
+
 /// Returns the meta of a cluster whose factor has just been raised to 5. Its groups still have the voters `on`.
 fn raised(size: u64, on: &[&[u64]]) -> Meta {
     let mut meta = cluster(size, on);

@@ -151,8 +151,12 @@ fn rebuilt_by(world: &World, side: &[usize]) -> BTreeSet<GroupId> {
 #[test]
 fn a_partition_during_a_join_never_lets_one_side_rebuild_a_group_that_the_other_leads() {
     let pairs = (0..5).flat_map(|first| (first + 1..5).map(move |second| vec![first, second]));
+    let in_turn = fault_delays_ms().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.clone().cycle());
+    // Leases begin with the first promotions, so every pair is cut off at those times.
+    let early_ms = if cfg!(feature = "long-tests") { 0..500 } else { 50..100 };
+    let early = early_ms.step_by(50).flat_map(|ms| pairs.clone().map(move |pair| (ms, pair)));
     let mut rebuilds = 0;
-    for (ms, pair) in fault_delays_ms().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.cycle()) {
+    for (ms, pair) in in_turn.chain(early) {
         let mut world = cluster(ms, 3);
         join(&mut world, 2);
         run_for_ms(&mut world, ms).expect("no checker fails");
