@@ -60,7 +60,8 @@ pub async fn run(run: Run) -> Result<(), String> {
         let Some(status) = described.states.into_iter().find_map(|state| state.vectors) else {
             return violation("the table has no status of its vectors".into());
         };
-        match status.waiting {
+        // A failure that the next call does not repeat counts as a refusal, and is retried after a minute.
+        match status.waiting + status.refused {
             0 if status.count == latest.len() as i64 => return check_searches(&client, &latest).await,
             0 => return violation(format!("the records are {latest:?}, but their vectors are {status:?}")),
             // The job may be due a day later.

@@ -4,7 +4,7 @@
 use crate::cluster::{Counts, Plan, run};
 use crate::consensus::Trace;
 
-const SEEDS: u64 = 110;
+const SEEDS: u64 = 140;
 
 #[test]
 fn random_runs_produce_every_kind_of_event_often_enough() {
