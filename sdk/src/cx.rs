@@ -143,11 +143,12 @@ impl Cx {
     }
 
     /// Runs a query that has only one possible reply, such as a piece of a given version of a file. A replica that is
-    /// behind may answer it, but only a linearizable read can make it fail (P4).
+    /// behind may answer it, but only a linearizable read can make it fail (P4). The reply stays encoded, so that a
+    /// stream can pass it on without a copy.
     #[doc(hidden)]
-    pub async fn read_immutable<R: Request<Kind = kind::Query>>(&self, request: R) -> Result<R::Response> {
+    pub async fn read_immutable<R: Request<Kind = kind::Query>>(&self, request: R) -> Result<Bytes> {
         let body = wire::endpoint::encode(&request)?;
-        decode_reply(self.caller.read_immutable(endpoint::<R>(), body.into()).await)
+        self.caller.read_immutable(endpoint::<R>(), body.into()).await
     }
 
     pub(crate) async fn call_as<R: Request>(&self, endpoint: Endpoint, request: R) -> Result<R::Response> {

@@ -169,6 +169,12 @@ impl<T: Serialize> Sink<T> {
         self.raw.send(wire::endpoint::encode(&item).map(Bytes::from)).await
     }
 
+    /// Works like [`Sink::send`], for an item that is already encoded.
+    #[doc(hidden)]
+    pub async fn send_encoded(&mut self, item: Bytes) -> Result<(), Closed> {
+        self.raw.send(Ok(item)).await
+    }
+
     /// Sends an item while also polling `beside`. If `beside` finishes first, the send is cancelled and the output of
     /// `beside` is returned as the error.
     pub async fn send_beside<E>(&mut self, item: T, beside: impl Future<Output = E>) -> Result<Result<(), Closed>, E> {

@@ -33,10 +33,11 @@ fn service() -> Service {
             false => Err(crate::test_service::DENIED.because("not here yet")),
         })
         .handler(|cx, req: FetchRequest| async move {
-            match req.is_late {
-                true => cx.read_immutable(LateRequest { entity: "e".into() }).await,
-                false => cx.read_immutable(CountRequest { entity: "e".into() }).await,
-            }
+            let reply = match req.is_late {
+                true => cx.read_immutable(LateRequest { entity: "e".into() }).await?,
+                false => cx.read_immutable(CountRequest { entity: "e".into() }).await?,
+            };
+            wire::endpoint::decode(&reply)
         })
 }
 

@@ -13,6 +13,7 @@ use sdk::prelude::*;
 use service_support_memory::{Kind, Reservation, WorkMemory};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use wire::error::reasons;
 
 /// An upload that stays unfinished for this long is dropped.
 const UPLOAD_RETENTION: Duration = Duration::from_secs(86_400);
@@ -214,24 +215,37 @@ pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadRespon
     let (mut memory, mut is_confirmed) = (None, false);
     loop {
         let request = PieceRequest { project: project.clone(), path: path.clone(), at, if_version };
-        let reply = if is_confirmed { cx.read_immutable(request).await } else { cx.call(request).await };
-        let PieceResponse { mut piece } = reply.map_err(|error| Error { id: String::new(), ..error })?;
-        let rest = left.min(piece.size.saturating_sub(at));
+        let mut item = read_piece(&cx, request, is_confirmed).await?;
+        let (size, version, content): (i64, i64, &[u8]) =
+            wire::codec::decode_borrowed(&item).map_err(|why| reasons::BAD_BODY.refuse(why.to_string()))?;
+        let rest = left.min(size.saturating_sub(at));
         // A single piece is like any other reply. A longer download waits without its piece, and reads it again.
         if memory.is_none() && rest > blob::PIECE_BYTES as i64 {
-            is_confirmed = if_version == piece.version;
-            drop(piece);
+            is_confirmed = if_version == version;
+            drop(item);
             memory = Some(reserve_download(&cx, rest.unsigned_abs()).await?);
             continue;
         }
-        piece.content.0.truncate(usize::try_from(left).unwrap_or(usize::MAX));
-        let read = piece.content.0.len() as i64;
-        (at, left, if_version) = (at + read, left - read, piece.version);
+        let read = left.min(content.len() as i64);
+        if read < content.len() as i64 {
+            let content = Bytes(content[..read as usize].to_vec());
+            item = wire::endpoint::encode(&DownloadResponse { size, version, content })?.into();
+        }
+        (at, left, if_version) = (at + read, left - read, version);
         is_confirmed = true;
-        let is_last = left == 0 || at >= piece.size;
+        let is_last = left == 0 || at >= size;
         // An empty piece is sent too, because it carries the file's size and version.
-        if out.send(piece).await.is_err() || is_last {
+        if out.send_encoded(item).await.is_err() || is_last {
             return Ok(());
         }
     }
+}
+
+/// Returns a piece as an encoded [`DownloadResponse`], which is also the encoding of a [`PieceResponse`].
+async fn read_piece(cx: &Cx, request: PieceRequest, is_confirmed: bool) -> Result<bytes::Bytes> {
+    let reply = match is_confirmed {
+        true => cx.read_immutable(request).await,
+        false => cx.call(request).await.and_then(|reply| Ok(wire::endpoint::encode(&reply.piece)?.into())),
+    };
+    reply.map_err(|error| Error { id: String::new(), ..error })
 }
