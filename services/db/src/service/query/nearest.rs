@@ -25,7 +25,7 @@ pub const VECTORS_MAX: Limit<usize> = Limit { normal: 250_000, in_tests: 400 };
 /// The most records that an index may list for a search.
 const LISTED_MAX: Limit<usize> = Limit { normal: 10_000, in_tests: 40 };
 /// Reading one vector costs about as much as reading this many codes.
-const CODES_PER_VECTOR: usize = 64;
+const CODES_PER_VECTOR: usize = 256;
 /// The vectors, records and related records that one search may read.
 const BUDGET: Budget = Budget { rows: 200_000, bytes: 128 << 20 };
 
@@ -114,13 +114,7 @@ fn candidates(rows: &impl Read, state: &State, listed: Option<Vec<i64>>, vector:
             VECTORS_MAX.get(),
             LISTED_MAX.get()
         ))),
-        listed => {
-            let mut bounds = blocks::bounds(rows, state, vector)?;
-            if let Some(listed) = listed {
-                bounds.retain(|(_, position)| listed.binary_search(position).is_ok());
-            }
-            Ok(bounds)
-        }
+        listed => blocks::bounds(rows, state, vector, listed.as_deref()),
     }
 }
 

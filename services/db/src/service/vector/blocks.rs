@@ -63,29 +63,53 @@ fn replace(tx: &mut Tx, position: i64, code: Option<&[u8]>, code_bytes: usize) -
     Ok(())
 }
 
-/// Returns a bound and a position for every vector of the table. Some of the positions may have lost their vector.
-pub fn bounds(rows: &impl Read, state: &State, vector: &[f32]) -> Result<Vec<(Bound, i64)>> {
+/// Returns a bound and a position for every vector of the table, or only for the `listed` positions, which must ascend.
+/// Some of the positions may have lost their vector.
+pub fn bounds(rows: &impl Read, state: &State, vector: &[f32], listed: Option<&[i64]>) -> Result<Vec<(Bound, i64)>> {
+    let is_listed = |position: &i64| listed.is_none_or(|listed| listed.binary_search(position).is_ok());
     if state.count as usize <= EXACT_MAX.get() {
-        let all = rows.scan(&VECTORS).take(EXACT_MAX.get())?;
-        return Ok(all.into_iter().map(|(position, _)| (Bound::UNKNOWN, position)).collect());
+        let all = rows.scan(&VECTORS).take(EXACT_MAX.get())?.into_iter().map(|(position, _)| position);
+        return Ok(all.filter(is_listed).map(|position| (Bound::UNKNOWN, position)).collect());
     }
-    let mut bounds = Vec::with_capacity(state.count as usize);
+    let mut bounds = Vec::with_capacity(listed.map_or(state.count as usize, <[i64]>::len));
     if let Some(centre) = rows.get(&CENTRE)? {
-        let estimator = Estimator::new(vector, &values::from_bytes(&centre));
+        let centre = values::from_bytes(&centre);
+        let estimator = Estimator::new(vector, &centre);
         let mut after = -1;
         loop {
             let blocks = rows.scan(&CODES).after(&after).take(BLOCKS_AT_ONCE)?;
             let Some((last, _)) = blocks.last() else { break };
             after = *last;
-            blocks.iter().for_each(|(_, block)| estimator.add_bounds(&block.0, &mut bounds));
+            for (_, Bytes(block)) in &blocks {
+                match listed {
+                    Some(listed) => estimator.add_bounds(&only(listed, block, codes::length(&centre)), &mut bounds),
+                    None => estimator.add_bounds(block, &mut bounds),
+                }
+            }
         }
     }
     let packed = bounds.len();
-    for (position, ()) in rows.scan(&UNPACKED).take(usize::MAX)? {
+    let unpacked = rows.scan(&UNPACKED).take(usize::MAX)?.into_iter().map(|(position, ())| position);
+    for position in unpacked.filter(is_listed) {
         match bounds[..packed].binary_search_by_key(&position, |(_, position)| *position) {
             Ok(outdated) => bounds[outdated].0 = Bound::UNKNOWN,
             Err(_) => bounds.push((Bound::UNKNOWN, position)),
         }
     }
     Ok(bounds)
+}
+
+/// Returns the codes of a block whose positions are listed. Both are in ascending order, and no block is empty.
+fn only(listed: &[i64], block: &[u8], code_bytes: usize) -> Vec<u8> {
+    let first = codes::position(block);
+    let mut rest = listed[listed.partition_point(|position| *position < first)..].iter().peekable();
+    let mut kept = vec![];
+    for code in block.chunks(code_bytes) {
+        let position = codes::position(code);
+        while rest.next_if(|listed| **listed < position).is_some() {}
+        if rest.peek() == Some(&&position) {
+            kept.extend_from_slice(code);
+        }
+    }
+    kept
 }
