@@ -154,8 +154,12 @@ impl Endpoint {
 
     /// Returns whether the endpoint's table or line declares the property.
     #[doc(hidden)]
+    #[inline]
     pub fn has(&self, property: Property) -> bool {
-        self.table_properties.contains(&property) || self.line_properties.contains(&property)
+        // A call asks this some twenty times, and comparing whole properties is several times slower.
+        let kind = std::mem::discriminant(&property);
+        let is_it = |other: &Property| std::mem::discriminant(other) == kind && *other == property;
+        self.table_properties.iter().any(is_it) || self.line_properties.iter().any(is_it)
     }
 
     /// Reads the [`Property::Subject`] of a binary request without decoding the rest, which can have megabytes.
