@@ -63,6 +63,9 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
         Box::pin(call.run(cx, context, body)).await
     };
     match response {
+        Err(error) if caller.is_some() && worker_seconds > 0 => {
+            Err(hide_details(error, "the endpoint's worker failed"))
+        }
         Err(error) if caller.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),
     }

@@ -43,6 +43,9 @@ pub fn check(interface: &Interface) -> Result<Vec<String>> {
                 return Err(bad(&place, "its type must be \"object\", or be left out"));
             }
             let measure = Measure::of(&schema).map_err(|why| bad(&place, &why))?;
+            if measure.has_format && side == "request" {
+                warnings.push(format!("{place}: format is only an annotation. Use pattern to enforce one"));
+            }
             patterns.extend(measure.patterns);
             if patterns.len() > PATTERNS_MAX {
                 return Err(bad(&place, &format!("a package has at most {PATTERNS_MAX} different patterns")));

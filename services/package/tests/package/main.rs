@@ -75,6 +75,9 @@ fn a_bad_installation_is_refused_with_its_cause_and_stores_nothing() {
     }
     let misspelt = sandbox.call(book(json!({"request": {"requird": ["a"]}})).dry_run(true)).unwrap();
     assert!(misspelt.warnings.concat().contains("Did you mean required?"), "{misspelt:?}");
+    let dated = book(json!({"request": {"properties": {"at": {"format": "date-time"}}}}));
+    let warnings = sandbox.call(dated.dry_run(true)).unwrap().warnings;
+    assert!(warnings.concat().contains("request: format is only an annotation"), "{warnings:?}");
     sandbox.set_format(Format::V5);
     assert_eq!(sandbox.call(named(NAME)).unwrap_err().reason, "upgrade_pending");
     assert_eq!(sandbox.row_count(), 0);
