@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     println!("cargo::rerun-if-changed=../docs");
-    std::fs::write(out.join("manual.rs"), format!("&[\n{}{}]\n", list_pages("")?, list_clients()))?;
+    std::fs::write(out.join("manual.rs"), format!("&[\n{}{}]\n", list_pages("")?, list_other_pages()))?;
     let is_release = std::env::var("PROFILE")? == "release";
     println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if is_release && std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
@@ -73,9 +73,10 @@ fn list_pages(folder: &str) -> std::io::Result<String> {
     Ok(list)
 }
 
-/// Lists the manuals of the clients, which lie beside their code.
-fn list_clients() -> String {
-    ["go", "python", "typescript"].map(|language| page("", &format!("client/{language}/README.md"))).concat()
+/// Lists the pages outside `docs/`: the changelog, and the manuals of the clients, which lie beside their code.
+fn list_other_pages() -> String {
+    let clients = ["go", "python", "typescript"].map(|language| page("", &format!("client/{language}/README.md")));
+    page("", "CHANGELOG.md") + &clients.concat()
 }
 
 fn page(folder: &str, path: &str) -> String {

@@ -14,7 +14,7 @@ pub const ABSENT: &str = "this binary was built without the manual; the full `co
 
 /// A page of the manual.
 pub struct Page {
-    /// The path below `docs/`, such as `guides/files.md`, or that of a client's manual, such as `client/go/README.md`.
+    /// The path below `docs/`, such as `guides/files.md`, or that of another page, such as `client/go/README.md`.
     pub path: &'static str,
     /// The file's content, which includes the blocks that only tests use.
     pub source: &'static str,

@@ -54,6 +54,7 @@ async fn check_the_manual_hides_no_path_of_the_shop(node: &tests::Node) -> Resul
     assert!(page.starts_with("# ") && !page.contains("<!-- test"), "{page}");
     assert_eq!(tests::cli::commons(["docs", "guides/files"])?.out.trim_end(), page.trim_end());
     assert_has(&tests::cli::commons(["docs", "../client/typescript/README.md"])?.out, &["signIn"]);
+    assert_has(&tests::cli::commons(["docs", "changelog"])?.out, &["Upgrading to"]);
     assert_has(&tests::cli::commons(["docs"])?.out, &["getting-started.md"]);
     assert_has(&tests::cli::commons(["docs", "files", "upload"])?.out, &["guides/files: "]);
     Ok(())
