@@ -72,7 +72,7 @@ spec:
                 matchLabels: {app: commons}
       containers:
         - name: commons
-          image: registry.example.com/commons:0.1.3
+          image: registry.example.com/commons:0.1.4
           args: [start]
           env:
             - name: POD_NAME
