@@ -166,7 +166,7 @@ fn a_replica_counts_towards_leases_only_once_it_votes() {
     let mut meta = joined();
     assert!(prevails(&meta, &[1, 2]));
     for _ in 0..2 {
-        record(&mut meta, &[&[1, 2, 4], &[1, 2, 3]], &[1, 2]);
+        record(&mut meta, &[&[1, 2, 4], &[1, 2, 3]], &[1, 2, 4]);
         assert!(prevails(&meta, &[1, 2]) && !prevails(&meta, &[3, 4]) && !prevails(&meta, &[1, 3]));
     }
     assert_eq!(meta.voters.map(|voters| (voters.current.len(), voters.next)), Some((6, None)));
@@ -228,7 +228,7 @@ fn nodes_without_leases_are_not_evicted_if_they_missed_the_first_electorate_that
     for (group, left) in [(0, 2), (1, 3)] {
         let stay = meta.topology.of(GroupId(group)).filter(|placed| placed.node != NodeId(left));
         let conf = Conf::of_voters(stay.map(|placed| placed.replica));
-        survivors.iter_mut().for_each(|survey| survey.holdings[usize::from(group)].conf = conf.clone());
+        survivors.iter_mut().for_each(|survey| survey.holdings[group as usize].conf = conf.clone());
     }
     assert!(plan(&meta, &nodes(&[2, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
 
