@@ -10,7 +10,7 @@
 use super::is_majority;
 use crate::consensus::Conf;
 use crate::meta::Meta;
-use crate::topology::{Placement, Topology};
+use crate::topology::{Placement, ReplicaStage, Topology};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Format;
@@ -52,10 +52,11 @@ impl Voters {
     }
 
     /// Returns the record after an eviction. Every placed replica counts until the groups report their membership, and
-    /// that usually needs no record. It does if the factor would end the use of leases in one step.
-    pub(super) fn after_eviction(meta: &Meta, used_leases: bool) -> Option<Voters> {
-        let all = Voters::of_all(meta).filter(|all| used_leases && !all.uses_leases)?;
-        Layout::of_set(&meta.topology, &all.current).may_add_leases(meta).then_some(Voters { uses_leases: true, ..all })
+    /// that usually needs no record. It does if the factor would begin or end the use of leases in one step.
+    /// `uses_leases` says whether the survivors use them, once they have recorded the eviction.
+    pub(super) fn after_eviction(meta: &Meta, uses_leases: bool) -> Option<Voters> {
+        let all = Voters::of_all(meta).filter(|all| all.uses_leases != uses_leases)?;
+        Layout::of_set(&meta.topology, &all.current).may_add_leases(meta).then_some(Voters { uses_leases, ..all })
     }
 
     /// Returns the replicas of each electorate, and whether it uses leases.
@@ -135,11 +136,22 @@ fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<
 /// leases, unable to run any group.
 fn can_replace(meta: &Meta, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
     let of = |replicas, uses_leases| Electorate { layout: Layout::of_set(&meta.topology, replicas), uses_leases };
-    let (old, new) = (of(&old.current, old.uses_leases), of(&new.replicas, new.uses_leases));
     match old.uses_leases {
-        true => old.prevails(is_in) && new.prevails(is_in),
-        false => !new.uses_leases || !new.layout.may_gain_quorum(&meta.topology, |node| !is_in(node)),
+        true => of(&old.current, true).prevails(is_in) && of(&new.replicas, new.uses_leases).prevails(is_in),
+        false => !new.uses_leases || !may_gain_quorum(&meta.topology, old, new, |node| !is_in(node)),
     }
+}
+
+/// Whether the nodes of a set could hold half of a group's voters once its moves have gone on. Their learners count too,
+/// because a group promotes a learner before meta hears of it.
+fn may_gain_quorum(topology: &Topology, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeId) -> bool) -> bool {
+    let has_left = |placed: &Placement| {
+        placed.stage == ReplicaStage::Leaving
+            && old.current.contains(&placed.replica)
+            && !new.replicas.contains(&placed.replica)
+    };
+    let held = |group: GroupId| topology.of(group).filter(|placed| is_in(placed.node) && !has_left(placed)).count();
+    Layout::of_set(topology, &new.replicas).groups.iter().any(|(group, voters)| held(*group) * 2 >= voters.len())
 }
 
 /// The electorates (sets of replicas that count towards leases) that are in force: one, or two during a change.
@@ -218,13 +230,6 @@ impl Layout {
 
     fn holds_all(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.groups.values().all(|nodes| is_majority(nodes, is_in))
-    }
-
-    /// Whether the nodes of a set could hold half of a group's voters once its moves have gone on. Their learners count
-    /// too, because a group promotes a learner before meta hears of it.
-    fn may_gain_quorum(&self, topology: &Topology, is_in: impl Fn(NodeId) -> bool) -> bool {
-        let placed_there = |group: GroupId| topology.of(group).filter(|placed| is_in(placed.node)).count();
-        self.groups.iter().any(|(group, voters)| placed_there(*group) * 2 >= voters.len())
     }
 
     /// Whether a new electorate with this layout uses leases. It does while any group lacks a voter on one of its nodes,

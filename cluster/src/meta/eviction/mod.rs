@@ -94,7 +94,7 @@ impl Eviction {
         if meta.rebuilds != self.earlier || !self.rebuilt.iter().all(is_there) {
             return Err("the cluster changed while the removal was planned".into());
         }
-        let used_leases = Electorates::of(meta, &BTreeSet::new()).use_leases();
+        let uses_leases = Electorates::of(meta, &self.lost).use_leases();
         let stays = |placed: &Placement| !self.lost.contains(&placed.node) && !self.rebuilt.contains_key(&placed.group);
         meta.topology.placed.retain(stays);
         self.lost.iter().for_each(|node| desired_state::unregister(meta, *node));
@@ -104,7 +104,7 @@ impl Eviction {
             meta.rebuilds.insert(*group, Rebuild { number, from: source.replica, into });
         }
         planning::plan(meta)?;
-        meta.voters = Voters::after_eviction(meta, used_leases);
+        meta.voters = Voters::after_eviction(meta, uses_leases);
         Ok(())
     }
 

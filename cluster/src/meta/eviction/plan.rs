@@ -4,6 +4,7 @@ use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_
 use crate::consensus::{Conf, GroupView, Role};
 use crate::meta::report::Report;
 use crate::meta::{DesiredState, Meta};
+use crate::topology::ReplicaStage;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -165,8 +166,14 @@ impl<'a> Remains<'a> {
         let is_there = |replica| meta.topology.node_of(self.group, replica).is_some_and(|node| nodes.contains(&node));
         let placed = || meta.topology.of(self.group);
         let there = placed().filter(|placed| nodes.contains(&placed.node)).count();
-        // During a move, the survivors may have helped to commit a change without learning that it was committed.
-        let may_have = |conf: &Conf| is_quorum(conf, is_there) || (there > 1 && placed().count() > conf.voters.len());
+        let leaves = |voter| placed().any(|placed| placed.replica == voter && placed.stage == ReplicaStage::Leaving);
+        let may_have = |conf: &Conf| {
+            // The survivors may have helped to commit a promotion or a removal without learning that it was committed.
+            let after_promotion = there > 1 && placed().count() > conf.voters.len();
+            let staying: Vec<ReplicaId> =
+                conf.voters.iter().copied().filter(|voter| is_there(*voter) || !leaves(*voter)).collect();
+            after_promotion || is_majority(&staying, is_there)
+        };
         match self.with_rows().next() {
             Some(_) => self.with_rows().any(|(_, held)| may_have(&held.conf)),
             None => there > 0,

@@ -236,6 +236,35 @@ fn nodes_without_leases_are_not_evicted_if_they_missed_the_first_electorate_that
     assert!(!prevails(&meta, &[2, 4]), "leases begin once only one node has missed the change");
 }
 
+#[test]
+fn a_dead_node_whose_replicas_have_left_their_groups_does_not_delay_the_first_leases() {
+    let mut meta = cluster(5, &[&[1, 2], &[2, 3]]);
+    record(&mut meta, &[], &[1, 2, 3]);
+    meta.topology.placed[0].stage = ReplicaStage::Leaving;
+    meta.topology.place(GroupId(0), NodeId(4));
+    meta.topology.place(GroupId(1), NodeId(5));
+    (0..2).for_each(|_| record(&mut meta, &[&[2, 4], &[3, 5]], &[2, 3, 4, 5]));
+    assert!(!prevails(&meta, &[2]));
+}
+
+#[test]
+fn nodes_without_leases_are_not_evicted_if_the_removal_of_a_voter_may_have_given_them_a_quorum() {
+    let mut meta = cluster(2, &[&[1, 2]]);
+    meta.topology.placed[0].stage = ReplicaStage::Leaving;
+    assert!(plan(&meta, &nodes(&[2]), &surveys(&meta, &[1])).unwrap_err().contains("cannot be removed safely"));
+}
+
+#[test]
+fn an_eviction_that_leaves_three_voting_nodes_does_not_begin_leases_in_one_step() {
+    let mut meta = cluster(6, &[&[3, 4, 5], &[1, 2, 4], &[3, 4, 5], &[3, 4, 5]]);
+    record(&mut meta, &[], &[1, 2, 3, 4, 5, 6]);
+    let eviction = plan(&meta, &nodes(&[4, 5]), &surveys(&meta, &[1, 2, 3, 6])).unwrap().unwrap();
+    assert!(!Electorates::of(&meta, &eviction.lost).use_leases());
+    let next = received(&eviction.next_meta(&meta).unwrap());
+    assert!(next.topology.placed.iter().any(|placed| placed.node == NodeId(6)));
+    assert!(prevails(&next, &[1, 2]), "n1 and n2 may have missed this version, and run a group without leases");
+}
+
 /// Returns the meta of a cluster whose factor has just been raised to 5. Its groups still have the voters `on`.
 fn raised(size: u64, on: &[&[u64]]) -> Meta {
     let mut meta = cluster(size, on);
