@@ -26,7 +26,7 @@ export async function mistakes() {
   (await commons.db.read({ table: "app/tasks" })).records.map((task) => task.titel);
   // @ts-expect-error there is no such endpoint
   await commons.db.raed({ table: "app/tasks" });
-  // @ts-expect-error only Batch and Transact increment
+  // @ts-expect-error without the edition, only Transact increments
   await commons.db.update({ table: "app/tasks", id: "1", record: {}, increment: { points: 1 } });
   // @ts-expect-error that needs setPassword
   await commons.user.update({ id: "1", password: "a long password" });
