@@ -120,10 +120,13 @@ export async function freedPlacesGoToTheFirstWhoFitAndNotToANewcomer(t: Test) {
   t.equal(await free(9), [1]);
   const { events } = await t.owner.event.read({ topic: "under-test.changed" });
   const changes = events.map(({ message }) => message as { booking: { user: string; status: string }; previous: string | null });
-  t.equal(
-    changes.slice(5).map(({ booking, previous }) => `${booking.user} ${previous} ${booking.status}`),
-    ["ann confirmed cancelled", "cy waiting confirmed", "pair waiting confirmed", "di waiting confirmed"],
-  );
+  // Only the changes of one booking arrive in order.
+  const history = (user: string) =>
+    changes.filter(({ booking }) => booking.user === user).map(({ booking, previous }) => `${previous} ${booking.status}`);
+  t.equal(changes.length, 9);
+  t.equal(history("ann"), ["null confirmed", "confirmed cancelled"]);
+  t.equal(history("bob"), ["null confirmed"]);
+  for (const user of ["pair", "cy", "di"]) t.equal(history(user), ["null waiting", "waiting confirmed"]);
 }
 
 export async function bookingsKeepTheirPlacesWhenTheSlotsChange(t: Test) {
