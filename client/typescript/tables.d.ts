@@ -67,12 +67,16 @@ type Write<Request, Name> =
   | (Omit<Request, "op" | "record"> & { op?: "create"; record: NewRow<Name> })
   | (Narrow<Omit<Request, "op">, Name> & { op: "update" | "upsert" | "delete" });
 
-type WithEdition<Name> = Name extends TableName ? (Tables[Name] extends { edition: number } ? unknown : never) : unknown;
-/** Rules out the fields of a write that a table without an edition would ignore. */
-type NothingIgnored<Request, Name> = { [_ in keyof Request & ("increment" | "add" | "remove" | "where" | "on")]?: WithEdition<Name> };
+/** The fields of a write that a table without an edition would ignore. */
+type EditionField = "increment" | "add" | "remove" | "where" | "on";
+type TableWithoutEdition = { [Name in TableName]: Tables[Name] extends { edition: number } ? never : Name }[TableName];
+/** For a table without an edition these fields are absent, not `never`, so that a value of the whole request type still fits. */
+type EditionFields<Request, Name> = [keyof Request & EditionField] extends [never] ? unknown
+  : [Name] extends [TableWithoutEdition] ? unknown
+  : Narrow<Pick<Request, keyof Request & EditionField>, Name>;
 
 /** A request about the table `Name`. */
-export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table">, Declared<Name>> & NothingIgnored<Request, Declared<Name>>;
+export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table" | EditionField>, Declared<Name>> & EditionFields<Request, Declared<Name>>;
 
 /** A request that creates a record in the table `Name`. */
 export type ForNewRecord<Request, Name> = { table: Name; record: NewRow<Declared<Name>> } & Omit<Request, "table" | "record">;

@@ -12,6 +12,12 @@ export async function typed(tenant: string) {
   await commons.transaction(tenant, (tx) => tx.get("anything", "1"));
 }
 
+/** Released programs pass values of the request types, which have since gained fields that need the edition. */
+export async function wholeRequest(request: { id: string; where?: string; increment?: Record<string, unknown> }) {
+  await commons.db.update({ ...request, table: "app/tasks", record: {} });
+  await commons.db.delete({ ...request, table: "app/tasks" });
+}
+
 export async function untyped() {
   for await (const item of commons.stream("mq", "Subscribe", { topic: "a" })) console.log(item.message);
   await commons.transaction("app", async (tx) => (await tx.get<{ own: number }>("teams", "red"))?.own);
