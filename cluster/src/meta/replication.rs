@@ -109,7 +109,7 @@ mod tests {
         let confs: BTreeMap<_, _> = groups.map(|group| (group, all_placed(meta, group))).collect();
         for _ in 0..2 {
             let running = meta.nodes.iter().map(|row| (row.node, meta.version())).collect();
-            record_voters(meta, &confs, &running);
+            record_voters(meta, &confs, &running, &Default::default());
             meta.topology.version += 1;
         }
     }

@@ -85,7 +85,7 @@ fn prospect(plan: &Plan) -> String {
     if cluster::meta::eviction::can_evict(&plan.meta, &down) {
         said.push(format!(
             "  Enough nodes remain for this cluster to continue. To keep what all of them hold, do not recover: start this node, and \
-             run commons remove {} --force.",
+             run commons remove {} --force. Recover only if that is refused as unsafe.",
             cluster::meta::eviction::names(&down, " ")
         ));
     } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {

@@ -59,7 +59,7 @@ impl Observed {
     /// Records the conclusions in meta, and brings the placement in line with them.
     pub fn apply(&self, meta: &mut Meta) -> Result<(), String> {
         absence::record(meta, &self.absent);
-        record_voters(meta, &self.confs, &self.running);
+        record_voters(meta, &self.confs, &self.running, &self.gone);
         if meta.version() == self.version {
             for placed in &mut meta.topology.placed {
                 placed.stage = self.cancelled.get(&placed.replica).copied().unwrap_or(placed.stage);

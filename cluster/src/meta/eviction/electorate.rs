@@ -10,7 +10,7 @@
 use super::is_majority;
 use crate::consensus::Conf;
 use crate::meta::Meta;
-use crate::topology::{Placement, ReplicaStage, Topology};
+use crate::topology::{Placement, Topology};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Format;
@@ -97,13 +97,19 @@ impl Voters {
 
 /// Updates the electorate (the replicas that count towards leases) so that it follows the memberships in `confs`, which
 /// the groups' leaders have reported. `running` has the nodes that reported recently, each with its version of meta.
-pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: &BTreeMap<NodeId, u64>) {
+/// The replicas in `gone` have left their groups for good.
+pub fn record_voters(
+    meta: &mut Meta,
+    confs: &BTreeMap<GroupId, Conf>,
+    running: &BTreeMap<NodeId, u64>,
+    gone: &BTreeSet<ReplicaId>,
+) {
     let Some(all) = Voters::of_all(meta) else { return };
     let mut voters = meta.voters.clone().unwrap_or(all);
     let finish = |voters: &mut Voters| {
         let is_acknowledged = |next: &NextVoters| {
             let knows = |node| running.get(&node).is_some_and(|version| *version >= next.since);
-            can_replace(meta, voters, next, knows)
+            can_replace(meta, voters, next, gone, knows)
         };
         if let Some(next) = voters.next.clone().filter(is_acknowledged) {
             *voters = Voters { current: next.replicas, uses_leases: next.uses_leases, next: None };
@@ -115,7 +121,7 @@ pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: 
     let is_new = replicas != voters.current || uses_leases != voters.uses_leases;
     let wanted = is_new.then(|| NextVoters { replicas, uses_leases, since: meta.version() + 1 });
     // A change of the electorate is started, or continued, only if the running nodes can finish it.
-    let is_possible = |next: &NextVoters| can_replace(meta, &voters, next, |node| running.contains_key(&node));
+    let is_possible = |next: &NextVoters| can_replace(meta, &voters, next, gone, |node| running.contains_key(&node));
     voters.next = voters.next.clone().into_iter().chain(wanted).find(is_possible);
     finish(&mut voters);
     meta.voters = Some(voters);
@@ -134,22 +140,29 @@ fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<
 /// Whether the current electorate of `old` may be dropped once the nodes selected by `is_in` have saved the electorate
 /// `new`. Those nodes must keep their leases. The other nodes must be unable to renew theirs or, if `old` uses no
 /// leases, unable to run any group.
-fn can_replace(meta: &Meta, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+fn can_replace(
+    meta: &Meta,
+    old: &Voters,
+    new: &NextVoters,
+    gone: &BTreeSet<ReplicaId>,
+    is_in: impl Fn(NodeId) -> bool + Copy,
+) -> bool {
     let of = |replicas, uses_leases| Electorate { layout: Layout::of_set(&meta.topology, replicas), uses_leases };
     match old.uses_leases {
         true => of(&old.current, true).prevails(is_in) && of(&new.replicas, new.uses_leases).prevails(is_in),
-        false => !new.uses_leases || !may_gain_quorum(&meta.topology, old, new, |node| !is_in(node)),
+        false => !new.uses_leases || !may_gain_quorum(&meta.topology, new, gone, |node| !is_in(node)),
     }
 }
 
 /// Whether the nodes of a set could hold half of a group's voters once its moves have gone on. Their learners count too,
 /// because a group promotes a learner before meta hears of it.
-fn may_gain_quorum(topology: &Topology, old: &Voters, new: &NextVoters, is_in: impl Fn(NodeId) -> bool) -> bool {
-    let has_left = |placed: &Placement| {
-        placed.stage == ReplicaStage::Leaving
-            && old.current.contains(&placed.replica)
-            && !new.replicas.contains(&placed.replica)
-    };
+fn may_gain_quorum(
+    topology: &Topology,
+    new: &NextVoters,
+    gone: &BTreeSet<ReplicaId>,
+    is_in: impl Fn(NodeId) -> bool,
+) -> bool {
+    let has_left = |placed: &Placement| gone.contains(&placed.replica) && !new.replicas.contains(&placed.replica);
     let held = |group: GroupId| topology.of(group).filter(|placed| is_in(placed.node) && !has_left(placed)).count();
     Layout::of_set(topology, &new.replicas).groups.iter().any(|(group, voters)| held(*group) * 2 >= voters.len())
 }

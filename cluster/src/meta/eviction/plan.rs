@@ -4,7 +4,7 @@ use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_
 use crate::consensus::{Conf, GroupView, Role};
 use crate::meta::report::Report;
 use crate::meta::{DesiredState, Meta};
-use crate::topology::ReplicaStage;
+use crate::topology::{Placement, ReplicaStage};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -160,24 +160,18 @@ impl<'a> Remains<'a> {
         }
     }
 
-    /// Whether `nodes` form a quorum of any membership that a survivor knows, or might form a quorum of a membership
-    /// that no survivor knows.
+    /// Whether `nodes` might form a quorum. The group's members may have changed without any survivor learning of it, so
+    /// this assumes the worst: all replicas on `nodes` vote, and elsewhere only the known voters that are not leaving.
     fn may_have_quorum_on(&self, meta: &Meta, nodes: &BTreeSet<NodeId>) -> bool {
-        let is_there = |replica| meta.topology.node_of(self.group, replica).is_some_and(|node| nodes.contains(&node));
-        let placed = || meta.topology.of(self.group);
-        let there = placed().filter(|placed| nodes.contains(&placed.node)).count();
-        let leaves = |voter| placed().any(|placed| placed.replica == voter && placed.stage == ReplicaStage::Leaving);
-        let may_have = |conf: &Conf| {
-            // The survivors may have helped to commit a promotion or a removal without learning that it was committed.
-            let after_promotion = there > 1 && placed().count() > conf.voters.len();
-            let staying: Vec<ReplicaId> =
-                conf.voters.iter().copied().filter(|voter| is_there(*voter) || !leaves(*voter)).collect();
-            after_promotion || is_majority(&staying, is_there)
+        let (there, elsewhere): (Vec<&Placement>, Vec<&Placement>) =
+            meta.topology.of(self.group).partition(|placed| nodes.contains(&placed.node));
+        let certain_voters = |conf: &Conf| {
+            // During a swap, a replica on `nodes` may still act on the outgoing voters.
+            let was_voter = |replica| conf.voters_outgoing.is_empty() || conf.voters_outgoing.contains(&replica);
+            let staying = elsewhere.iter().filter(|placed| placed.stage == ReplicaStage::Active);
+            staying.filter(|placed| conf.voters.contains(&placed.replica) && was_voter(placed.replica)).count()
         };
-        match self.with_rows().next() {
-            Some(_) => self.with_rows().any(|(_, held)| may_have(&held.conf)),
-            None => there > 0,
-        }
+        there.len() > self.with_rows().map(|(_, held)| certain_voters(&held.conf)).min().unwrap_or(0)
     }
 }
 

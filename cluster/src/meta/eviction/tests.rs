@@ -138,13 +138,17 @@ fn a_rebuilt_meta_group_skips_the_node_ids_that_the_lost_nodes_gave_out() {
 /// Runs one round of the controller, in which each group's voters are on the listed nodes and the `running` nodes have
 /// this version of meta.
 fn record(meta: &mut Meta, groups: &[&[u64]], running: &[u64]) {
+    record_with_gone(meta, groups, running, &BTreeSet::new());
+}
+
+fn record_with_gone(meta: &mut Meta, groups: &[&[u64]], running: &[u64], gone: &BTreeSet<ReplicaId>) {
     let conf = |(group, on): (GroupId, &&[u64])| {
         let voters = meta.topology.of(group).filter(|placed| on.contains(&placed.node.0));
         (group, Conf::of_voters(voters.map(|placed| placed.replica)))
     };
     let confs = meta.topology.all().zip(groups).map(conf).collect();
     let running = running.iter().map(|node| (NodeId(*node), meta.version())).collect();
-    record_voters(meta, &confs, &running);
+    record_voters(meta, &confs, &running, gone);
     meta.topology.version += 1;
 }
 
@@ -220,6 +224,18 @@ fn nodes_without_leases_are_not_evicted_if_a_move_may_have_given_them_a_quorum()
 }
 
 #[test]
+fn nodes_without_leases_are_not_evicted_if_they_are_a_quorum_of_the_outgoing_voters() {
+    let meta = joined();
+    let mut survivors = surveys(&meta, &[1, 4]);
+    for holding in survivors.iter_mut().flat_map(|survey| &mut survey.holdings) {
+        let all = holding.conf.voters.clone();
+        holding.conf =
+            Conf { voters: vec![all[0], all[1], all[3]], voters_outgoing: all[..3].to_vec(), ..Conf::default() };
+    }
+    assert!(plan(&meta, &nodes(&[2, 3]), &survivors).unwrap_err().contains("cannot be removed safely"));
+}
+
+#[test]
 fn nodes_without_leases_are_not_evicted_if_they_missed_the_first_electorate_that_uses_them() {
     let mut meta = joined();
     // The meta group has moved from n2 to n4. Group 1 has moved from n3 to n4, which its leader could not report.
@@ -244,6 +260,9 @@ fn a_dead_node_whose_replicas_have_left_their_groups_does_not_delay_the_first_le
     meta.topology.place(GroupId(0), NodeId(4));
     meta.topology.place(GroupId(1), NodeId(5));
     (0..2).for_each(|_| record(&mut meta, &[&[2, 4], &[3, 5]], &[2, 3, 4, 5]));
+    assert!(prevails(&meta, &[2]), "a leader with older meta may still add the replica");
+    let gone = BTreeSet::from([meta.topology.placed[0].replica]);
+    (0..2).for_each(|_| record_with_gone(&mut meta, &[&[2, 4], &[3, 5]], &[2, 3, 4, 5], &gone));
     assert!(!prevails(&meta, &[2]));
 }
 
@@ -252,6 +271,16 @@ fn nodes_without_leases_are_not_evicted_if_the_removal_of_a_voter_may_have_given
     let mut meta = cluster(2, &[&[1, 2]]);
     meta.topology.placed[0].stage = ReplicaStage::Leaving;
     assert!(plan(&meta, &nodes(&[2]), &surveys(&meta, &[1])).unwrap_err().contains("cannot be removed safely"));
+}
+
+#[test]
+fn nodes_without_leases_are_not_evicted_if_the_survivor_has_missed_a_finished_move() {
+    let mut meta = cluster(4, &[&[1, 2, 3]]);
+    let mut survivors = surveys(&meta, &[1, 3]);
+    meta.topology.placed.retain(|placed| placed.node != NodeId(3));
+    meta.topology.place(GroupId(0), NodeId(4));
+    survivors[1].holdings.clear();
+    assert!(plan(&meta, &nodes(&[2, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
 }
 
 #[test]

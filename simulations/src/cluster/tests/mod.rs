@@ -26,5 +26,6 @@ mod planned_moves;
 mod replacement;
 mod replication;
 mod seeds;
+mod two_sides;
 mod worker_cost;
 mod yields;

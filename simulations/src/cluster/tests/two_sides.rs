@@ -1,0 +1,159 @@
+//! Searches for a partition in which a forced removal on one side rebuilds a group that the other side can run (P29).
+
+use super::deaths::{LEASES_END_MS, cluster, fault_delays_ms, join, meta, run_for_ms};
+use super::directed::cut_off;
+use crate::cluster::World;
+use crate::cluster::world::MS;
+use cluster::meta::eviction::{self, Holding, NodeLease, SILENCE, Survey};
+use cluster::meta::request::Report;
+use cluster::meta::{DesiredState, Meta, controller, desired_state};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// Returns the surveys of these machines.
+fn surveys(world: &World, machines: &[usize]) -> Vec<Survey> {
+    let survey = |machine: &usize| {
+        let (host, node) = (&world.machines[*machine], world.row(*machine).node);
+        let (life, meta) = (host.life.as_ref()?, Meta::clone(host.meta.as_ref()?));
+        let core = life.ready_loop.core();
+        Some(Survey {
+            report: Report { node, version: meta.version(), yields: vec![], groups: vec![], incoming: vec![] },
+            floor: host.floor?,
+            holdings: core.groups().filter_map(|group| Holding::of(&core.view(group)?)).collect(),
+            silence: BTreeMap::new(),
+            evicted: BTreeSet::new(),
+            meta,
+        })
+    };
+    machines.iter().filter_map(survey).collect()
+}
+
+/// Returns the groups that one side would rebuild if an operator removed all other nodes by force.
+fn rebuilt_by(side: &[Survey]) -> BTreeSet<GroupId> {
+    let newest = side.iter().map(|survey| &survey.meta).max_by_key(|meta| meta.version()).expect("a node is up");
+    let is_other = |node: &NodeId| side.iter().all(|survey| survey.report.node != *node);
+    let others = newest.nodes.iter().map(|row| row.node).filter(is_other).collect();
+    let planned = eviction::plan(newest, &others, side).ok().flatten();
+    planned.into_iter().flat_map(|eviction| eviction.rebuilt.into_keys()).collect()
+}
+
+/// Whether a node keeps its lease if only the nodes of its side answer it.
+fn keeps_lease(survey: &Survey, side: &[Survey]) -> bool {
+    let (me, mut lease) = (survey.report.node, NodeLease::new(BTreeSet::new(), Duration::ZERO));
+    side.iter().for_each(|other| lease.answered(other.report.node, SILENCE));
+    lease.renew(&survey.meta, me, SILENCE);
+    lease.is_held(SILENCE)
+}
+
+/// Whether one side could elect a leader of the group by itself. Each node acts on its own meta and membership.
+fn can_run(side: &[Survey], group: GroupId) -> bool {
+    let active = side.iter().filter(|survey| keeps_lease(survey, side));
+    let held: Vec<&Holding> = active.flat_map(|survey| &survey.holdings).filter(|held| held.group == group).collect();
+    held.iter().any(|candidate| {
+        let supports = |voter: &&ReplicaId| held.iter().any(|it| it.replica == **voter && it.last <= candidate.last);
+        let wins = |voters: &[ReplicaId]| voters.iter().filter(supports).count() * 2 > voters.len();
+        let conf = &candidate.conf;
+        conf.votes(candidate.replica)
+            && wins(&conf.voters)
+            && (conf.voters_outgoing.is_empty() || wins(&conf.voters_outgoing))
+    })
+}
+
+/// Checks every partition that could begin now, and returns in how many a forced removal would rebuild a group.
+fn check_every_partition(world: &World) -> Result<usize, String> {
+    let all = surveys(world, &(0..world.machines.len()).collect::<Vec<_>>());
+    let mut rebuilds = 0;
+    for bits in 1..(1u32 << all.len()) - 1 {
+        let side = |bit| -> Vec<Survey> {
+            all.iter().enumerate().filter(|(at, _)| bits >> at & 1 == bit).map(|(_, it)| it.clone()).collect()
+        };
+        let (survivors, others) = (side(1), side(0));
+        let rebuilt = rebuilt_by(&survivors);
+        if let Some(group) = rebuilt.iter().find(|group| can_run(&others, **group)) {
+            let describe = |survey: &Survey| {
+                let (node, meta) = (survey.report.node, &survey.meta);
+                let held: Vec<_> = survey.holdings.iter().filter(|held| held.group == *group).collect();
+                let placed: Vec<_> = meta.topology.of(*group).collect();
+                format!("{node} has {held:?}, and version {} with {placed:?} and {:?}\n", meta.version(), meta.voters)
+            };
+            let [survivors, others] = [survivors, others].map(|side| side.iter().map(describe).collect::<String>());
+            return Err(format!("these nodes would rebuild {group}:\n{survivors}although these can run it:\n{others}"));
+        }
+        rebuilds += usize::from(!rebuilt.is_empty());
+    }
+    Ok(rebuilds)
+}
+
+/// Drains a random set of nodes, and returns the others to service.
+fn choose_drained_nodes(world: &mut World) {
+    let nodes: Vec<NodeId> = meta(world).nodes.iter().map(|row| row.node).collect();
+    // Most often three nodes remain, because that is the largest cluster without leases.
+    let count = if world.rng.chance(600) { nodes.len().saturating_sub(3) } else { world.rng.below(3) as usize };
+    let drained: Vec<NodeId> = (0..count).map(|_| nodes[world.rng.below(nodes.len() as u64) as usize]).collect();
+    world.script(move |meta| {
+        meta.duties.clear();
+        drained.into_iter().try_for_each(|node| desired_state::set(meta, node, Some(DesiredState::Drain), true))?;
+        controller::plan(meta)
+    });
+}
+
+#[test]
+fn no_partition_during_drains_lets_one_side_rebuild_a_group_that_the_other_can_run() {
+    let run = |seed: u64| -> Result<usize, String> {
+        let size = [4, 2, 4, 3, 4, 5][seed as usize % 6];
+        let (mut world, mut rebuilds) = (cluster(seed, size), 0);
+        for round in 0..8 {
+            let ms = world.rng.between(200, 8_000);
+            // In every other round the placement changes. A node that is cut off meanwhile misses those changes.
+            if round % 2 == 0 {
+                choose_drained_nodes(&mut world);
+                let (delay_ms, lagging) = (world.rng.below(300), world.rng.below(size as u64) as usize);
+                run_for_ms(&mut world, delay_ms)?;
+                if world.rng.chance(800) {
+                    cut_off(&mut world, lagging, ms);
+                }
+            }
+            let end = world.now + ms * MS;
+            while world.now < end {
+                let step_ms = world.rng.between(1, 160);
+                run_for_ms(&mut world, step_ms)?;
+                rebuilds += check_every_partition(&world)?;
+            }
+        }
+        Ok(rebuilds)
+    };
+    let seeds = if cfg!(feature = "long-tests") { 180 } else { 24 };
+    let rebuilds: usize = (0..seeds).map(|seed| run(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"))).sum();
+    assert!(rebuilds > 0, "no forced removal was ever allowed");
+}
+
+#[test]
+fn a_partition_during_a_join_never_lets_one_side_rebuild_a_group_that_the_other_leads() {
+    let pairs = (0..5).flat_map(|first| (first + 1..5).map(move |second| vec![first, second]));
+    let in_turn = fault_delays_ms().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.clone().cycle());
+    // Leases begin with the first promotions, so every pair is cut off at those times.
+    let early_ms = if cfg!(feature = "long-tests") { 0..500 } else { 50..100 };
+    let early = early_ms.step_by(50).flat_map(|ms| pairs.clone().map(move |pair| (ms, pair)));
+    let mut rebuilds = 0;
+    for (ms, pair) in in_turn.chain(early) {
+        let mut world = cluster(ms, 3);
+        join(&mut world, 2);
+        run_for_ms(&mut world, ms).expect("no checker fails");
+        let rest: Vec<usize> = (0..5).filter(|machine| !pair.contains(machine)).collect();
+        for (one, other) in pair.iter().flat_map(|one| rest.iter().map(move |other| (*one, *other))) {
+            world.wires.cut(one, other, u64::MAX);
+            world.wires.cut(other, one, u64::MAX);
+        }
+        run_for_ms(&mut world, LEASES_END_MS).expect("no checker fails");
+        for group in [&pair, &rest].into_iter().flat_map(|side| rebuilt_by(&surveys(&world, side))) {
+            assert!(
+                world.leader(group).is_none(),
+                "{pair:?} were cut off after {ms} ms, and {group} could be rebuilt although it still has a leader"
+            );
+            rebuilds += 1;
+        }
+        world.heal().expect("the cluster recovers");
+    }
+    assert!(rebuilds > 0, "no forced removal was ever allowed");
+}
