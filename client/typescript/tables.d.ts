@@ -63,20 +63,22 @@ type Narrow<Request, Name> = {
     : Request[Key];
 };
 
-type Write<Request, Name> =
-  | (Omit<Request, "op" | "record"> & { op?: "create"; record: NewRow<Name> })
-  | (Narrow<Omit<Request, "op">, Name> & { op: "update" | "upsert" | "delete" });
-
-/** The fields of a write that a table without an edition would ignore. */
-type EditionField = "increment" | "add" | "remove" | "where" | "on";
+/** The fields of a write that a table without an edition would ignore. `Transact` ignores only those of `TransactEditionField`. */
+type EditionField = "increment" | "add" | "remove" | TransactEditionField;
+type TransactEditionField = "where" | "on";
 type TableWithoutEdition = { [Name in TableName]: Tables[Name] extends { edition: number } ? never : Name }[TableName];
-/** For a table without an edition these fields are absent, not `never`, so that a value of the whole request type still fits. */
-type EditionFields<Request, Name> = [keyof Request & EditionField] extends [never] ? unknown
-  : [Name] extends [TableWithoutEdition] ? unknown
-  : Narrow<Pick<Request, keyof Request & EditionField>, Name>;
+/** For a table without an edition the fields `Keys` are absent, not `never`, so that a value of the whole request type still fits. */
+type EditionFields<Request, Name, Keys> = [keyof Request & Keys] extends [never] ? unknown
+  : [Name & TableWithoutEdition] extends [never] ? Narrow<Pick<Request, keyof Request & Keys>, Name>
+  : unknown;
+
+type Write<Request, Name, Keys extends string = EditionField> = EditionFields<Request, Name, Keys> & (
+  | (Omit<Request, "op" | "record" | Keys> & { op?: "create"; record: NewRow<Name> })
+  | (Narrow<Omit<Request, "op" | Keys>, Name> & { op: "update" | "upsert" | "delete" })
+);
 
 /** A request about the table `Name`. */
-export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table" | EditionField>, Declared<Name>> & EditionFields<Request, Declared<Name>>;
+export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table" | EditionField>, Declared<Name>> & EditionFields<Request, Declared<Name>, EditionField>;
 
 /** A request that creates a record in the table `Name`. */
 export type ForNewRecord<Request, Name> = { table: Name; record: NewRow<Declared<Name>> } & Omit<Request, "table" | "record">;
@@ -88,7 +90,7 @@ type TableOf<Database extends string> = { [Name in TableName]: Name extends `${D
 export type ForDatabase<Request extends { writes?: unknown[] }, Database extends string> = Omit<Request, "database" | "writes"> & {
   database: Database;
   writes?: {
-    [Table in TableOf<Database>]: { table: Table } & Write<Omit<NonNullable<Request["writes"]>[number], "table">, `${Database}/${Table}`>;
+    [Table in TableOf<Database>]: { table: Table } & Write<Omit<NonNullable<Request["writes"]>[number], "table">, `${Database}/${Table}`, TransactEditionField>;
   }[TableOf<Database>][];
 };
 

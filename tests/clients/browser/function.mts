@@ -16,6 +16,7 @@ export async function typed(tenant: string) {
 export async function wholeRequest(request: { id: string; where?: string; increment?: Record<string, unknown> }) {
   await commons.db.update({ ...request, table: "app/tasks", record: {} });
   await commons.db.delete({ ...request, table: "app/tasks" });
+  await commons.db.batch({ table: "app/tasks", writes: [{ ...request, op: "delete" }] });
 }
 
 export async function untyped() {
@@ -34,6 +35,10 @@ export async function mistakes() {
   await commons.db.raed({ table: "app/tasks" });
   // @ts-expect-error without the edition, only Transact increments
   await commons.db.update({ table: "app/tasks", id: "1", record: {}, increment: { points: 1 } });
+  // @ts-expect-error without the edition, a write has no condition
+  await commons.db.batch({ table: "app/tasks", writes: [{ op: "delete", id: "1", where: "points > 1" }] });
+  // @ts-expect-error the same holds in a transaction
+  await commons.db.transact({ database: "app", writes: [{ table: "tasks", op: "delete", id: "1", where: "points > 1" }] });
   // @ts-expect-error that needs setPassword
   await commons.user.update({ id: "1", password: "a long password" });
   // @ts-expect-error deployed code names a write with key
