@@ -91,7 +91,7 @@ fn prospect(plan: &Plan) -> String {
     } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {
         said.push(
             "  If at least half of the nodes can run, do not recover: start them and follow commons doctor, which \
-             keeps what all of them hold."
+             keeps what all of them hold. Recover only if it tells you to."
                 .into(),
         );
     }
