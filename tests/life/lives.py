@@ -48,6 +48,7 @@ def undoing() -> list[str]:
         *[f"backup {push} order {undo} order:0s" for push in PUSHES for undo in undone],
         *[f"replace-consumer order rollback:required wait:{wait} push-newest" for wait in ["4d", "12d"]],
         *[f"{push} order rollback rollback rollback" for push in ["rename", "fill"]],
+        "fill:first-push rollback order:10h drop",
         *[f"order:0s backup {push} drop restore-database" for push in FIELD_CHANGES],
         "order:0s backup convert backfill restore-database",
         "order:0s backup convert restore-database:twice",

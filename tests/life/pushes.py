@@ -114,6 +114,8 @@ def count_rollbacks(releases: list[Any]) -> int:
 
 def intend(shop: Shop, release: Release) -> None:
     shop.intended = release
+    for order in shop.oracle.orders.values():
+        order.met |= shop.operations()
     if release.form.price != shop.oracle.live.form.price:
         shop.refusals = {"migrating"}
 

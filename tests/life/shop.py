@@ -133,6 +133,21 @@ class Shop:
         """Returns the releases whose rules and code may be in force."""
         return [self.oracle.live, self.intended or self.oracle.live]
 
+    def operations(self) -> set[str]:
+        """Returns the name of the step in progress, and those of the changes of fields that its push makes.
+
+        After a rollback, any push makes the changes again that were undone.
+        """
+        if self.intended is None:
+            return {self.step}
+        old, new = self.oracle.live.form, self.intended.form
+        changes = {
+            "rename": new.title > old.title,
+            "fill": new.weight > old.weight,
+            "convert": (new.price or 0) > (old.price or 0),
+        }
+        return {self.step, *(name for name, is_made in changes.items() if is_made)}
+
     def is_refused(self, line: Line) -> bool:
         """Returns whether the partner keeps this carrier of this order waiting."""
         order = self.oracle.orders.get(line["n"])
