@@ -42,11 +42,15 @@ type Picked<Value, Chosen> = Value extends readonly (infer Item)[] ? (Head<Chose
 /** A record as it is read with these `fields`. Without any, it is whole. */
 export type Selected<Name, Chosen> = [Chosen] extends [never] ? Row<Name> : string extends Chosen ? Row<Name> : Picked<WithVector<Row<Name>, Name, number[]>, Chosen | "id" | "_expand">;
 
+declare const noField: unique symbol;
+/** Accepts the maps of the request types, whose keys are any strings, but no object with named fields. */
+type OpenMap = { [noField]?: never };
+
 interface TypedChanges<Name> {
   unset?: (Field<Name> | VectorField<Name>)[];
-  increment?: { [_ in Path<Name>]?: number };
-  add?: { [_ in Path<Name>]?: unknown[] };
-  remove?: { [_ in Path<Name>]?: unknown[] };
+  increment?: { [_ in Path<Name>]?: number } | OpenMap;
+  add?: { [_ in Path<Name>]?: unknown[] } | OpenMap;
+  remove?: { [_ in Path<Name>]?: unknown[] } | OpenMap;
 }
 
 /** The types of the fields of requests that name or hold the fields of records. */
@@ -63,7 +67,7 @@ type Narrow<Request, Name> = {
     : Request[Key];
 };
 
-/** The fields of a write that a table without an edition would ignore. `Transact` ignores only those of `TransactEditionField`. */
+/** The fields that decide what a write does, and that a table without an edition would ignore. `Transact` ignores only those of `TransactEditionField`. */
 type EditionField = "increment" | "add" | "remove" | TransactEditionField;
 type TransactEditionField = "where" | "on";
 type TableWithoutEdition = { [Name in TableName]: Tables[Name] extends { edition: number } ? never : Name }[TableName];
@@ -106,13 +110,16 @@ export interface TypedTransaction<Database extends string> {
   count(table: TableOf<Database>, filter?: Filter): Promise<number>;
   create<Table extends TableOf<Database>>(table: Table, record: NewRow<`${Database}/${Declared<Table>}`>): void;
   update: TypedUpdate<Database>;
-  upsert: TypedUpdate<Database, string | { on: string[] }>;
-  delete(table: TableOf<Database>, id: string, condition?: Condition): void;
+  upsert: TypedUpdate<Database, string | IfEdition<Database, { on: string[] }, never>>;
+  delete(table: TableOf<Database>, id: string, condition?: IfEdition<Database, Condition, never>): void;
 }
+
+/** `New` if the tables of `Database` have an edition, and otherwise `Old`. */
+type IfEdition<Database extends string, New, Old> = [`${Database}/${string}` & TableWithoutEdition] extends [never] ? New : Old;
 
 type TypedUpdate<Database extends string, Target = string> = <Table extends TableOf<Database>>(
   table: Table,
   id: Target,
   record: Patch<`${Database}/${Declared<Table>}`>,
-  changes?: Narrow<Changes, `${Database}/${Declared<Table>}`>,
+  changes?: Narrow<Omit<Changes, IfEdition<Database, never, keyof Condition>>, `${Database}/${Declared<Table>}`>,
 ) => void;

@@ -17,6 +17,7 @@ export async function wholeRequest(request: { id: string; where?: string; increm
   await commons.db.update({ ...request, table: "app/tasks", record: {} });
   await commons.db.delete({ ...request, table: "app/tasks" });
   await commons.db.batch({ table: "app/tasks", writes: [{ ...request, op: "delete" }] });
+  await commons.db.transact({ database: "app", writes: [{ ...request, table: "tasks", op: "update" }] });
 }
 
 export async function untyped() {
@@ -39,6 +40,14 @@ export async function mistakes() {
   await commons.db.batch({ table: "app/tasks", writes: [{ op: "delete", id: "1", where: "points > 1" }] });
   // @ts-expect-error the same holds in a transaction
   await commons.db.transact({ database: "app", writes: [{ table: "tasks", op: "delete", id: "1", where: "points > 1" }] });
+  await commons.transaction("app", (tx) => {
+    // @ts-expect-error and in a callback
+    tx.delete("tasks", "1", { where: "points > 1" });
+    // @ts-expect-error an update has no condition either
+    tx.update("tasks", "1", {}, { where: "points > 1" });
+    // @ts-expect-error without the edition, only an id finds the record
+    tx.upsert("tasks", { on: ["title"] }, {});
+  });
   // @ts-expect-error that needs setPassword
   await commons.user.update({ id: "1", password: "a long password" });
   // @ts-expect-error deployed code names a write with key
