@@ -90,8 +90,8 @@ fn prospect(plan: &Plan) -> String {
         ));
     } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {
         said.push(
-            "  If at least half of the nodes can run, do not recover: start them and follow commons doctor, which \
-             keeps what all of them hold. Recover only if it tells you to."
+            "  If at least half of the nodes can run, do not recover: start them and follow the advice of commons \
+             doctor, to keep what all of them hold. Recover only if commons doctor or commons remove tells you to."
                 .into(),
         );
     }
