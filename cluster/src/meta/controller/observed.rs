@@ -103,6 +103,9 @@ fn cancel_moves(
         new.stage == ReplicaStage::Active && absent.contains_key(&new.node) && !meta.takes_replicas(new.node)
     };
     let dead_learners = placed().filter(is_dead).filter(|new| !conf.votes(new.replica)).count();
-    let staying = placed().filter(can_stay).take(dead_learners).map(|old| (old.replica, ReplicaStage::Active));
+    // Only a replica that stays can remove the others, so a group without one keeps all that it can.
+    let has_successor = placed().any(|new| new.stage == ReplicaStage::Active && !is_dead(&new));
+    let needed = if has_successor { dead_learners } else { usize::MAX };
+    let staying = placed().filter(can_stay).take(needed).map(|old| (old.replica, ReplicaStage::Active));
     placed().filter(is_dead).map(|new| (new.replica, ReplicaStage::Leaving)).chain(staying).collect()
 }

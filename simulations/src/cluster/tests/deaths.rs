@@ -4,7 +4,7 @@ use super::directed::{settled, until};
 use crate::cluster::events::Event;
 use crate::cluster::machine::Machine;
 use crate::cluster::world::MS;
-use crate::cluster::{Plan, RecoveryMutant, World};
+use crate::cluster::{Plan, RecoveryMutant, World, faults};
 use crate::consensus::Trace;
 use cluster::contact::CutOff;
 use cluster::meta::eviction::SILENCE;
@@ -108,6 +108,18 @@ fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
     };
     fault_delays_ms().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
     assert!(scenario(0, Some(RecoveryMutant::KeepDeadMoves)).is_err_and(|why| why.contains("was not removed")));
+}
+
+#[test]
+fn a_group_keeps_its_leaving_replicas_when_the_only_one_that_was_to_stay_dies() {
+    for machine in 0..3 {
+        let mut world = cluster(1, 3);
+        world.script(|meta| faults::resize(meta, 1));
+        until(&mut world, |world| meta(world).topology.replication == 1);
+        let dead = world.die(machine);
+        world.remove_dead(dead);
+        world.heal().unwrap_or_else(|why| panic!("without machine {machine}: {why}"));
+    }
 }
 
 #[test]
