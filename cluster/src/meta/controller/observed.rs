@@ -3,6 +3,7 @@
 use super::{PlacementController, raise_active_format, reconcile};
 use crate::consensus::Conf;
 use crate::meta::absence::{self, Absence};
+use crate::meta::differences::Difference;
 use crate::meta::eviction::record_voters;
 use crate::meta::report::{GroupReport, Report};
 use crate::meta::{DesiredState, Meta, NodeRow};
@@ -95,6 +96,7 @@ fn cancel_moves(
     let can_stay = |old: &&Placement| {
         let is_intact = |replica: &GroupReport| replica.replica == old.replica && replica.applied > Index(0);
         conf.votes(old.replica)
+            && meta.differences.get(&old.replica) != Some(&Difference::Minority)
             && meta.takes_replicas(old.node)
             && placed().filter(|other| other.node == old.node).all(|other| other.stage == ReplicaStage::Leaving)
             && current_report(old.node).is_some_and(|report| report.groups.iter().any(is_intact))

@@ -29,6 +29,33 @@ fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
 }
 
 #[test]
+fn a_replica_with_wrong_rows_does_not_stay_when_its_move_is_cancelled() {
+    let staying = |is_wrong: bool| {
+        let (mut meta, group) = (meta(3), GroupId(1));
+        let replicas: BTreeMap<u64, ReplicaId> = meta.topology.of(group).map(|it| (it.node.0, it.replica)).collect();
+        for placed in meta.topology.placed.iter_mut().filter(|it| it.group == group && it.node != NodeId(1)) {
+            placed.stage = ReplicaStage::Leaving;
+        }
+        meta.duties.insert(NodeId(1), DesiredState::Leave);
+        meta.absent.insert(NodeId(1), Absence::Down);
+        meta.differences.extend(is_wrong.then_some((replicas[&3], Difference::Minority)));
+        let mut controller = PlacementController::default();
+        for node in [2, 3] {
+            let leads = (node == 2).then(|| Conf::of_voters(replicas.values().copied()));
+            let (replica, term, last) = (replicas[&node], Term(3), Index(9));
+            let one = GroupReport { group, replica, term, last, applied: last, flushed: last, leads, peers: vec![] };
+            let (node, version) = (NodeId(node), meta.version());
+            let report = Report { node, version, yields: vec![], groups: vec![one], incoming: vec![] };
+            controller.record_report(report, &meta, Duration::ZERO);
+        }
+        let cancelled = controller.observe(&meta, Duration::ZERO, Duration::MAX).cancelled;
+        [2, 3].map(|node| cancelled.get(&replicas[&node]) == Some(&ReplicaStage::Active))
+    };
+    assert_eq!(staying(false), [true, true]);
+    assert_eq!(staying(true), [true, false]);
+}
+
+#[test]
 fn replication_grows_with_the_cluster_and_replica_ids_are_unique() {
     for (nodes, replicas) in [(1, 1), (2, 2), (3, 3), (5, 3)] {
         let meta = meta(nodes);

@@ -4,11 +4,11 @@ use super::directed::{settled, until};
 use crate::cluster::events::Event;
 use crate::cluster::machine::Machine;
 use crate::cluster::world::MS;
-use crate::cluster::{Plan, RecoveryMutant, World, faults};
+use crate::cluster::{Plan, RecoveryMutant, World};
 use crate::consensus::Trace;
 use cluster::contact::CutOff;
 use cluster::meta::eviction::SILENCE;
-use cluster::meta::{Meta, NodeRow, controller};
+use cluster::meta::{DesiredState, Meta, NodeRow, controller, desired_state};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId};
 
@@ -114,8 +114,12 @@ fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
 fn a_group_keeps_its_leaving_replicas_when_the_only_one_that_was_to_stay_dies() {
     for machine in 0..3 {
         let mut world = cluster(1, 3);
-        world.script(|meta| faults::resize(meta, 1));
-        until(&mut world, |world| meta(world).topology.replication == 1);
+        let others: Vec<NodeId> = world.book.iter().filter(|(_, at)| **at != machine).map(|(node, _)| *node).collect();
+        world.script(move |meta| {
+            others.iter().try_for_each(|node| desired_state::set(meta, *node, Some(DesiredState::Drain), true))?;
+            controller::plan(meta)
+        });
+        until(&mut world, |world| meta(world).duties.len() == 2);
         let dead = world.die(machine);
         world.remove_dead(dead);
         world.heal().unwrap_or_else(|why| panic!("without machine {machine}: {why}"));
