@@ -14,7 +14,6 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -33,8 +32,6 @@ type Options struct {
 	URLs []string
 	// Token is the API token, which only `commons dev` does not need.
 	Token string
-	// Edition 2027 makes the nodes refuse unknown fields, and empty values that would widen a call.
-	Edition int
 	// HTTPClient replaces the default one, for example to trust another CA. A Timeout in it would end streams.
 	HTTPClient *http.Client
 	// Logf gets warnings and the failures of handlers. The default is log.Printf.
@@ -48,8 +45,6 @@ type Client struct {
 	prefix string
 	// current is the index of the node that the next call tries first.
 	current *atomic.Int32
-	// warned holds the endpoints whose ignored fields have been logged.
-	warned *sync.Map
 }
 
 // New returns a client without connecting yet.
@@ -78,7 +73,7 @@ func New(options Options) (*Client, error) {
 	if options.Logf == nil {
 		options.Logf = log.Printf
 	}
-	return &Client{options: options, current: &atomic.Int32{}, warned: &sync.Map{}}, nil
+	return &Client{options: options, current: &atomic.Int32{}}, nil
 }
 
 // Inside returns a client for the services of an installation. With NAME.host, a worker reaches those of the host.

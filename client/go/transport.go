@@ -106,11 +106,6 @@ func (c *Client) attempt(ctx context.Context, node string, call outgoing, wait, 
 		cancel()
 		response.Body.Close()
 	}
-	if fields := response.Header.Get("Commons-Ignored-Fields"); fields != "" {
-		if _, wasLogged := c.warned.LoadOrStore(call.endpoint, true); !wasLogged {
-			c.options.Logf("commons: %s ignored fields: %s", call.endpoint, fields)
-		}
-	}
 	if response.StatusCode == http.StatusOK {
 		return receive(response, release)
 	}
@@ -135,9 +130,6 @@ func (c *Client) post(ctx context.Context, node string, call outgoing, work time
 	}
 	if c.options.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.options.Token)
-	}
-	if c.options.Edition != 0 {
-		request.Header.Set("Commons-Edition", strconv.Itoa(c.options.Edition))
 	}
 	return c.options.HTTPClient.Do(request)
 }

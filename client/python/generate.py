@@ -21,15 +21,13 @@ Json = dict[str, Any]
 HERE = Path(__file__).resolve().parent
 PACKAGE = "commons_client"
 BANNER = "# Generated from the OpenAPI document by `cargo xtask clients`. Do not edit."
-EXPORTS = """Actor Commons CommonsError IgnoredFieldsWarning Installation Invocation Refusal Run Stream Transaction
+EXPORTS = """Actor Commons CommonsError Installation Invocation Refusal Run Stream Transaction
 Watcher Worker""".split()
 # The method of the runtime's `Service` for each kind of endpoint.
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
 # Without an id these endpoints list the table, so they must tell `id=None` from no argument.
 LISTING = ("/v1/db/Read", "/v1/db/WatchPage")
-# The totals of these types can be None only under edition 2027, and earlier programs use them as numbers.
-WITH_TOTALS = ("db.AggregateV4Response", "db.GroupV2")
 # Methods and fields can have names such as `list` and `bytes`, so the generated code qualifies those.
 IMPORTS = """from __future__ import annotations
 
@@ -181,31 +179,9 @@ def methods(path: str, operation: Json, schemas: Json) -> list[str]:
     return found
 
 
-def aliases(names: list[str]) -> list[str]:
-    """Declares the names that extended types had in earlier releases, such as `ReadV2Request` for `ReadV3Request`."""
-    newest: dict[str, str] = {}
-    for name in sorted(names):
-        if parts := re.fullmatch(r"(.*?)V(\d+)((?:[A-Z].*)?)", name):
-            versions = ["", *(f"V{version}" for version in range(2, int(parts[2])))]
-            newest |= {f"{parts[1]}{version}{parts[3]}": name for version in versions}
-    return [f"{old}: _t.TypeAlias = {new}" for old, new in newest.items() if old not in names]
-
-
-def with_lenient_totals(schema: Json) -> Json:
-    """Types the totals as `float | Any`, for which a type checker accepts both arithmetic and a test for None."""
-    fields = dict(schema["properties"])
-    for total in ("avg", "min", "max"):
-        fields[total] = {"description": description(fields[total]), "anyOf": [{"type": "number"}, True]}
-    return {**schema, "properties": fields}
-
-
 def service_module(tag: Json, paths: Json, schemas: Json) -> str:
     prefix = f"{tag['name']}."
-    own = {
-        name.removeprefix(prefix): with_lenient_totals(schema) if name in WITH_TOTALS else schema
-        for name, schema in schemas.items()
-        if name.startswith(prefix)
-    }
+    own = {name.removeprefix(prefix): schema for name, schema in schemas.items() if name.startswith(prefix)}
     shapes = {
         name: {field: shape(part) for field, part in schema.get("properties", {}).items() if shape(part)}
         for name, schema in own.items()
@@ -217,7 +193,7 @@ def service_module(tag: Json, paths: Json, schemas: Json) -> str:
         if "x-commons-kind" in operation and tag["name"] in operation["tags"]:
             members += methods(path, operation, schemas)
     head = f"{BANNER}\n{docstring(tag['description'])}\n\n{IMPORTS}"
-    types = [declaration(name, schema) for name, schema in own.items()] + aliases(list(own))
+    types = [declaration(name, schema) for name, schema in own.items()]
     base = {"actor": "ActorService", "workflow": "WorkflowService"}.get(tag["name"], "Service")
     return "\n\n\n".join([head, *types, block(f"class Endpoints(_client.{base})", members, "\n\n")]) + "\n"
 
@@ -238,7 +214,7 @@ def package_module(tags: list[Json]) -> str:
         "import functools as _functools\nimport typing as _t",
         "from ._runtime.actor import Actor, Watcher",
         "from ._runtime.client import Client as _Client",
-        "from ._runtime.errors import CommonsError, IgnoredFieldsWarning",
+        "from ._runtime.errors import CommonsError",
         "from ._runtime.installation import Installation",
         "from ._runtime.server import Invocation, Refusal",
         "from ._runtime.stream import Stream",

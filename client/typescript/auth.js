@@ -207,12 +207,12 @@ export class Auth {
     location.assign(url);
   }
 
-  /** @param {CallOptions & { totpCode?: string, keepPassword?: boolean, removePassword?: boolean, password?: string, proof?: string }} [options] */
-  async finishSignIn({ totpCode, keepPassword, removePassword, password, proof, ...options } = {}) {
+  /** @param {CallOptions & { totpCode?: string, removePassword?: boolean, password?: string, proof?: string }} [options] */
+  async finishSignIn({ totpCode, removePassword, password, proof, ...options } = {}) {
     const url = new URL(location.href);
     const proofs = { totp_code: totpCode, session_id: this.#session?.stored.session_id, proof };
     if (url.hash.startsWith(LINK_PREFIX)) {
-      const choice = { keep_password: keepPassword, remove_password: removePassword, password };
+      const choice = { remove_password: removePassword, password };
       const request = { token: url.hash.slice(LINK_PREFIX.length), ...proofs, ...choice };
       const signIn = this.#begin("SignInWithLink", request, options);
       return afterwards(signIn, () => history.replaceState(history.state, "", url.href.slice(0, -url.hash.length)));

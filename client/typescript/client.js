@@ -36,7 +36,6 @@ export class Client {
   #auth;
   #streams;
   #services;
-  #edition;
 
   /**
    * @param {Record<string, Record<string, Kind>>} services
@@ -47,7 +46,6 @@ export class Client {
     this.#auth = this.auth = new Auth(this.#transport, options);
     this.#streams = new Streams(this.#transport, options);
     this.#services = services;
-    this.#edition = options.edition;
     for (const [service, endpoints] of Object.entries(services)) {
       const object = this.#methods(service, endpoints);
       // These two services are also functions, which return one actor or one run.
@@ -94,7 +92,7 @@ export class Client {
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
       const options = { ...given, ...this.#auth.caller, isPaid: /(^|\.)ai$/.test(service) };
-      request = keepUndefined(service, name, request, () => this.#edition);
+      request = keepUndefined(service, name, request);
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);

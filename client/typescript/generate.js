@@ -3,7 +3,7 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { methodName } from "./client.js";
-import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
+import { bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "ids.js", "positions.js", "serve.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
@@ -118,11 +118,10 @@ function declarations(document) {
     ],
     document.tags.some(({ name }) => name === "auth") ? [] : [comment("The end user's session."), "readonly auth: Auth;"],
   ];
-  const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
   return [
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
-    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, NoTotal, Path, Row, Selected, TableName, TypedTransaction, VectorField } from "./tables.js";',
+    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Path, Row, Selected, TableName, TypedTransaction, VectorField } from "./tables.js";',
     'export type { Row, Selected, TableName, TypedTransaction } from "./tables.js";',
     'export type { ServerClient, ServerError } from "./server.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
@@ -133,7 +132,7 @@ function declarations(document) {
     'export { Refusal, type Invocation } from "./serving.js";',
     'import type { ServiceFactory } from "./installations.js";',
     'export type { RecordChange, TriggerHandler } from "./installations.js";',
-    'export type { EndpointContext, EndpointHandler, Handler, HandlerContext, StreamHandler } from "./installations.js";\n',
+    'export type { EndpointContext, EndpointHandler, StreamHandler } from "./installations.js";\n',
     comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
     "export interface Installations {}\n",
     comment("In a package, the methods that it needs of each `host.SERVICE`. `commons types` fills it in."),
@@ -157,7 +156,6 @@ function declarations(document) {
     comment("A client of one cluster."),
     `export class Commons ${block(["constructor(options?: Options);", members])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),
-    aliases(schemas).map(alias),
   ];
 }
 

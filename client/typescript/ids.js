@@ -1,18 +1,6 @@
 // Deployed code uses this file too, so it imports nothing.
 
 /**
- * JSON drops an `id` that is undefined, which would turn a read of one record into a read of the whole table. Such an id
- * is sent as null instead, so that the node reports it or, under edition 2027, refuses it.
- * @template T
- * @param {string} service @param {string} endpoint @param {T} request
- * @returns {T}
- */
-export function keepUndefinedId(service, endpoint, request) {
-  const isUndefined = request && typeof request === "object" && "id" in request && request.id === undefined;
-  return isUndefined && /(^|\.)db\/(read|watchpage)$/i.test(`${service}/${endpoint}`) ? { ...request, id: null } : request;
-}
-
-/**
  * The fields without which a call acts on everything or on a default. A test compares them with `services/properties.txt`.
  * @type {Record<string, string[] | undefined>}
  */
@@ -49,16 +37,16 @@ const NEVER_EMPTY = {
 };
 
 /**
- * Works like `keepUndefinedId`, and under edition 2027 also for the fields above. Other callers' requests stay as they are,
- * because a retried write must equal its first attempt.
+ * JSON drops a field that is undefined, which would turn a read of one record into a read of the whole table, or a debit
+ * of one wallet into a debit of the default wallet. Such a field is sent as null instead, so that the node refuses it.
  * @template T
- * @param {string} service @param {string} endpoint @param {T} request @param {() => unknown} edition
+ * @param {string} service @param {string} endpoint @param {T} request
  * @returns {T}
  */
-export function keepUndefined(service, endpoint, request, edition) {
-  const fields = NEVER_EMPTY[`${String(service).split(".").pop()}.${endpoint}`.toLowerCase()];
-  if (!fields) return keepUndefinedId(service, endpoint, request);
+export function keepUndefined(service, endpoint, request) {
+  const name = `${String(service).split(".").pop()}.${endpoint}`.toLowerCase();
+  const targets = NEVER_EMPTY[name] ?? (["db.read", "db.watchpage"].includes(name) ? ["id"] : []);
   const given = Object(request);
-  const field = fields.find((name) => name in given && given[name] === undefined);
-  return field && Number(edition()) >= 2027 ? { ...request, [field]: null } : request;
+  const field = targets.find((target) => target in given && given[target] === undefined);
+  return field ? { ...request, [field]: null } : request;
 }

@@ -5,22 +5,14 @@ import type { ServerClient } from "./server.js";
 import type { Json } from "./types.js";
 
 /** The second argument of a package's endpoint. */
-export interface HandlerContext {
+export interface EndpointContext {
   /** The host's end user who is calling, or `null` for any other caller. */
   readonly user: { id: string; email: string; verified: boolean; proved_email?: string } | null;
-  /** A node always passes it, but code that calls a handler itself need not. */
-  readonly asUser?: ServerClient;
-}
-
-/** The second argument that a node passes to a handler. */
-export interface EndpointContext extends HandlerContext {
   /** Like `commons`, but under the rules for the user or visitor who is calling. For any other caller, its calls fail. */
   readonly asUser: ServerClient;
 }
 
 /** The function behind a package's endpoint. It need not return anything if its reply has no required field. */
-export type Handler<Request, Response> = (request: Request, context: HandlerContext) => Reply<Response> | Promise<Reply<Response>>;
-/** Like `Handler`, for a function that relies on `asUser`. */
 export type EndpointHandler<Request, Response> = (request: Request, context: EndpointContext) => Reply<Response> | Promise<Reply<Response>>;
 type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
 

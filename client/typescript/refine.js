@@ -20,7 +20,7 @@
  */
 const OWN_OBJECTS = [
   [/^db\.Create.*Request$/, "record", 'T | Omit<T, "id">'],
-  [/^db\.(.*Request|Write(V\d+)?)$/, "record", "Partial<T>"],
+  [/^db\.(.*Request|Write)$/, "record", "Partial<T>"],
   [/^db\./, "record", "T"],
   [/^db\./, "records", "T"],
   [/^(event|mq)\./, "message", "T"],
@@ -43,13 +43,9 @@ export function refine([document, ...more]) {
   // The description leaves this field out, because only a call with `any_status` gets it.
   Object.assign(schemas["function.CallResponse"]?.properties ?? {}, { status: { type: "integer", format: "int32" } });
   // Likewise, a count has this field only if there are warnings.
-  Object.assign(schemas["db.CountV3Response"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
+  Object.assign(schemas["db.CountResponse"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
   // The description has free-form JSON here.
-  Object.assign(schemas["db.SearchV2Request"]?.properties?.near ?? {}, { typescript: "string | number[]" });
-  // These totals can be null only under edition 2027, and earlier programs use them as numbers.
-  for (const name of ["db.AggregateV4Response", "db.GroupV2"]) {
-    for (const total of ["avg", "min", "max"]) Object.assign(schemas[name]?.properties?.[total] ?? {}, { typescript: "number | NoTotal" });
-  }
+  Object.assign(schemas["db.SearchRequest"]?.properties?.near ?? {}, { typescript: "string | number[]" });
   for (const [name, schema] of Object.entries(schemas)) {
     for (const [pattern, field, typescript] of OWN_OBJECTS) {
       const property = pattern.test(name) ? schema.properties?.[field] : undefined;
@@ -104,16 +100,4 @@ export function pagedItem(request, reply, schemas) {
   const [given, returned] = [request, reply].map((reference) => schemas[nameOf(reference)]?.properties);
   if (!given?.cursor || !returned?.cursor) return undefined;
   return Object.values(returned).find((field) => field.type === "array") ?? {};
-}
-
-/**
- * Pairs each name that an extended type had, such as `db.ReadRequest`, with its name now, such as `db.ReadV2Request`.
- * @param {Schemas} schemas
- */
-export function aliases(schemas) {
-  const pairs = Object.keys(schemas).flatMap((name) => {
-    const [, head, version = 1, tail] = /^(.*?)V(\d+)((?:[A-Z].*)?)$/.exec(name) ?? [];
-    return Array.from({ length: Number(version) - 1 }, (_, at) => [`${head}${at ? `V${at + 1}` : ""}${tail}`, name]);
-  });
-  return Object.entries(Object.fromEntries(pairs.filter(([plain]) => !(plain in schemas))));
 }

@@ -1,11 +1,11 @@
 // The handlers of a worker, which serves the endpoints of an installation.
 
 import type { Installations } from "./index.js";
-import type { HandlerContext } from "./installations.js";
+import type { EndpointContext } from "./installations.js";
 import type { Json } from "./types.js";
 
 /** The second argument of a worker's handler. */
-export interface Invocation extends Pick<HandlerContext, "user"> {
+export interface Invocation extends Pick<EndpointContext, "user"> {
   /** The same in every attempt. A handler can run twice, so give each write an `idempotencyKey` such as `${id}.credit`. */
   readonly id: string;
   /** Aborts at the call's deadline. */

@@ -4,7 +4,7 @@ import { asCommonsError, nodeError } from "./transport.js";
 
 /**
  * @import { Attempt } from "./transport.js"
- * @typedef {{ id?: unknown, live?: true, time?: string, ignored_fields?: string[], item?: object, end?: true, error?: object, trace_id?: string }} Frame
+ * @typedef {{ id?: unknown, live?: true, time?: string, item?: object, end?: true, error?: object, trace_id?: string }} Frame
  */
 
 /** A node sends a frame at least every 15 seconds, so a connection that is silent for this long is dead. */
@@ -40,7 +40,7 @@ class Inbox {
 /** A connection to one node. It closes when its last stream does, and is not used again. */
 export class SharedSocket {
   isClosed = false;
-  /** Whether the node has answered in this protocol. An older node cannot, and a proxy may block WebSockets. */
+  /** Whether the node has answered in this protocol. A proxy may block WebSockets. */
   hasAnswered = false;
   /** Whether a frame may have reached the node. */
   hasSent = false;
@@ -82,8 +82,7 @@ export class SharedSocket {
   async open(endpoint, body, { token, headers, signal: opening, withinMs }, { signal, isRedelivered }) {
     const [id, inbox] = [++this.#lastId, new Inbox()];
     this.#inboxes.set(id, inbox);
-    const edition = Number(headers.get("Commons-Edition")) || undefined;
-    const head = JSON.stringify({ id, open: endpoint, token: token || undefined, timeout_ms: withinMs, edition });
+    const head = JSON.stringify({ id, open: endpoint, token: token || undefined, timeout_ms: withinMs });
     this.#send(`${head.slice(0, -1)},"request":${body}}`);
     const release = () => {
       signal?.removeEventListener("abort", release);
@@ -91,8 +90,8 @@ export class SharedSocket {
     };
     signal?.addEventListener("abort", release);
     try {
-      const { time, ignored_fields: ignored } = await inbox.next(opening);
-      return { time, ignored, release, items: this.#items(id, inbox, signal, isRedelivered) };
+      const { time } = await inbox.next(opening);
+      return { time, release, items: this.#items(id, inbox, signal, isRedelivered) };
     } catch (error) {
       release();
       throw error;

@@ -116,11 +116,7 @@ export class Streams {
       attempt.signal.throwIfAborted();
       const shared = body.length <= SHARED_REQUEST_LENGTH_MAX ? this.#socketFor(attempt) : undefined;
       try {
-        if (shared) {
-          const opened = await shared.open(endpoint, body, attempt, { signal, isRedelivered });
-          this.#transport.reportIgnored(opened.ignored, endpoint);
-          return opened;
-        }
+        if (shared) return await shared.open(endpoint, body, attempt, { signal, isRedelivered });
       } catch (error) {
         const mayHaveRun = shared?.hasSent && isDeclared(endpoint);
         if (shared?.hasAnswered || mayHaveRun || attempt.signal.aborted) {

@@ -9,9 +9,6 @@ export type IfDeclared<Typed, Untyped> = [keyof Tables] extends [never] ? Untype
 export type TableName = keyof Tables & string;
 export type DatabaseName = { [Name in TableName]: Name extends `${infer Database}/${string}` ? Database : never }[TableName];
 
-/** The average, minimum and maximum of nothing are null if the project's tables state an edition. */
-export type NoTotal = [Extract<Tables[TableName], { edition: number }>] extends [never] ? never : null;
-
 type Part<Name, Key extends string> = Name extends TableName
   ? Tables[Name] extends { [_ in Key]: infer Type extends object } ? Type : never
   : never;
@@ -67,22 +64,12 @@ type Narrow<Request, Name> = {
     : Request[Key];
 };
 
-/** The fields that decide what a write does, and that a table without an edition would ignore. `Transact` ignores only those of `TransactEditionField`. */
-type EditionField = "increment" | "add" | "remove" | TransactEditionField;
-type TransactEditionField = "where" | "on";
-type TableWithoutEdition = { [Name in TableName]: Tables[Name] extends { edition: number } ? never : Name }[TableName];
-/** For a table without an edition the fields `Keys` are absent, not `never`, so that a value of the whole request type still fits. */
-type EditionFields<Request, Name, Keys> = [keyof Request & Keys] extends [never] ? unknown
-  : [Name & TableWithoutEdition] extends [never] ? Narrow<Pick<Request, keyof Request & Keys>, Name>
-  : unknown;
-
-type Write<Request, Name, Keys extends string = EditionField> = EditionFields<Request, Name, Keys> & (
-  | (Omit<Request, "op" | "record" | Keys> & { op?: "create"; record: NewRow<Name> })
-  | (Narrow<Omit<Request, "op" | Keys>, Name> & { op: "update" | "upsert" | "delete" })
-);
+type Write<Request, Name> =
+  | (Omit<Request, "op" | "record"> & { op?: "create"; record: NewRow<Name> })
+  | (Narrow<Omit<Request, "op">, Name> & { op: "update" | "upsert" | "delete" });
 
 /** A request about the table `Name`. */
-export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table" | EditionField>, Declared<Name>> & EditionFields<Request, Declared<Name>, EditionField>;
+export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table">, Declared<Name>>;
 
 /** A request that creates a record in the table `Name`. */
 export type ForNewRecord<Request, Name> = { table: Name; record: NewRow<Declared<Name>> } & Omit<Request, "table" | "record">;
@@ -94,7 +81,7 @@ type TableOf<Database extends string> = { [Name in TableName]: Name extends `${D
 export type ForDatabase<Request extends { writes?: unknown[] }, Database extends string> = Omit<Request, "database" | "writes"> & {
   database: Database;
   writes?: {
-    [Table in TableOf<Database>]: { table: Table } & Write<Omit<NonNullable<Request["writes"]>[number], "table">, `${Database}/${Table}`, TransactEditionField>;
+    [Table in TableOf<Database>]: { table: Table } & Write<Omit<NonNullable<Request["writes"]>[number], "table">, `${Database}/${Table}`>;
   }[TableOf<Database>][];
 };
 
@@ -110,16 +97,13 @@ export interface TypedTransaction<Database extends string> {
   count(table: TableOf<Database>, filter?: Filter): Promise<number>;
   create<Table extends TableOf<Database>>(table: Table, record: NewRow<`${Database}/${Declared<Table>}`>): void;
   update: TypedUpdate<Database>;
-  upsert: TypedUpdate<Database, string | IfEdition<Database, { on: string[] }, never>>;
-  delete(table: TableOf<Database>, id: string, condition?: IfEdition<Database, Condition, never>): void;
+  upsert: TypedUpdate<Database, string | { on: string[] }>;
+  delete(table: TableOf<Database>, id: string, condition?: Condition): void;
 }
-
-/** `New` if the tables of `Database` have an edition, and otherwise `Old`. */
-type IfEdition<Database extends string, New, Old> = [`${Database}/${string}` & TableWithoutEdition] extends [never] ? New : Old;
 
 type TypedUpdate<Database extends string, Target = string> = <Table extends TableOf<Database>>(
   table: Table,
   id: Target,
   record: Patch<`${Database}/${Declared<Table>}`>,
-  changes?: Narrow<Omit<Changes, IfEdition<Database, never, keyof Condition>>, `${Database}/${Declared<Table>}`>,
+  changes?: Narrow<Changes, `${Database}/${Declared<Table>}`>,
 ) => void;

@@ -14,13 +14,9 @@ export interface Options {
   WebSocket?: new (url: string) => unknown;
   /** Where the user's session is kept. Default: `localStorage` in a page. With `null` it is kept only in memory. */
   storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
-  /** With 2027, nodes refuse unknown fields and standalone tables. `commons push` sets it for a project's pages. */
-  edition?: 2026 | 2027;
   /** The release of a page, which `commons push` sets. A table that has been converted since refuses its writes. */
   release?: string;
-  /** Called when a node ignored unknown fields of a request to an endpoint such as `db/Read`. Default: `console.warn`, once for each. */
-  onIgnoredFields?: (fields: string[], endpoint: string) => void;
-  /** Called for each warning in a reply of `db`, such as one about a misspelt field. Default: `console.warn`, once for each. */
+  /** Called for each warning in a reply of `db`, such as one about a misspelt field in a query. Default: `console.warn`, once for each. */
   onWarning?: (warning: string, endpoint: string) => void;
 }
 
@@ -86,7 +82,6 @@ export class Transport {
   write(path: string, request: unknown, options?: TransportOptions): Promise<any>;
   /** Makes one try to open a stream over HTTP. */
   stream(path: string, body: string, attempt: Attempt, signal?: AbortSignal): Promise<AsyncGenerator<any, void>>;
-  reportIgnored(fields: string[] | undefined, endpoint: string): void;
   reportWarnings(reply: object, endpoint: string): void;
   retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
 }

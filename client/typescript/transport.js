@@ -46,11 +46,11 @@ const responseError = (object, response) => nodeError(object, response.headers?.
 
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
-/** Returns a listener that logs each distinct message once. `describe` makes a message of what the listener gets. */
-function warnOnce(describe) {
+/** Returns a listener that logs each distinct warning once. */
+function warnOnce() {
   const logged = new Set();
-  return (what, endpoint) => {
-    const message = `commons: ${endpoint} ${describe(what)}`;
+  return (warning, endpoint) => {
+    const message = `commons: ${endpoint} warns: ${warning}`;
     if (logged.has(message) || logged.size >= WARNINGS_MAX) return;
     logged.add(message);
     console.warn(message);
@@ -71,13 +71,12 @@ export class Transport {
   #token;
   #timeoutMs;
   #fetch;
-  #onIgnoredFields;
   #onWarning;
   #sender = {};
   #current = 0;
 
   constructor(options = {}) {
-    const { url = "http://localhost:8080", token, timeoutMs, fetch = globalThis.fetch, onIgnoredFields, onWarning } = options;
+    const { url = "http://localhost:8080", token, timeoutMs, fetch = globalThis.fetch, onWarning } = options;
     this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
@@ -85,12 +84,10 @@ export class Transport {
     // This throws if the token cannot be sent in a header.
     new Headers({ Authorization: `Bearer ${token}` });
     this.#token = lacksToken(options) ? MISSING_TOKEN : token;
-    if (options.edition) this.#sender["Commons-Edition"] = options.edition;
     if (options.release) this.#sender["Commons-Release"] = encodeURIComponent(options.release);
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
-    this.#onIgnoredFields = onIgnoredFields ?? warnOnce((fields) => `ignored unknown fields: ${fields.join(", ")}`);
-    this.#onWarning = onWarning ?? warnOnce((warning) => `warns: ${warning}`);
+    this.#onWarning = onWarning ?? warnOnce();
   }
 
   get url() {
@@ -117,10 +114,6 @@ export class Transport {
   async stream(path, body, attempt, signal) {
     const response = await this.#post(path, body, attempt);
     return items(response.body.getReader(), signal, response);
-  }
-
-  reportIgnored(fields, endpoint) {
-    if (fields?.length) tellListener(this.#onIgnoredFields, fields, endpoint);
   }
 
   reportWarnings(reply, endpoint) {
@@ -188,7 +181,6 @@ export class Transport {
   async #post(path, body, { url, token, headers, signal }) {
     if (token) headers.set("Authorization", `Bearer ${token}`);
     const response = await this.#fetch(url + path, { method: "POST", body, headers, signal });
-    this.reportIgnored(response.headers?.get("Commons-Ignored-Fields")?.split(/, */), path.slice("/v1/".length));
     if (response.ok) return response;
     const error = await response.json().catch(() => null);
     throw isErrorObject(error) ? responseError(error, response) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);

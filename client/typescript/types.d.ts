@@ -25,7 +25,7 @@ export interface Changes extends Condition {
   remove?: { [field: string]: unknown[] };
 }
 
-/** A query that the stored record must match, or else the transaction fails with `condition_failed`. It needs edition 2027. */
+/** A query that the stored record must match, or else the transaction fails with `condition_failed`. */
 export interface Condition {
   where?: string;
   params?: Fields;
@@ -44,7 +44,7 @@ export interface Transaction {
   /** Give the record an `id` if other writes must refer to it. */
   create(table: string, record: object): void;
   update(table: string, id: string, record: object, changes?: Changes): void;
-  /** Under edition 2027, `{ on }` finds the record by the fields of a unique index. */
+  /** `{ on }` finds the record by the fields of a unique index. */
   upsert(table: string, id: string | { on: string[] }, record: object, changes?: Changes): void;
   delete(table: string, id: string, condition?: Condition): void;
 }
@@ -198,11 +198,11 @@ export interface Auth {
    * Completes `signInWith`, `link` or `sendLink` on the page that the provider or the link has opened. On any other page
    * it returns `null`. After the error `second_factor`, call it again with `totpCode`. After `sign_in_again`, call it
    * again once the user has signed in. After `sign_up_refused`, you can call it again with another `proof`.
-   * In edition 2027 or with `keepPassword`, a link that would remove the user's password fails with `password_needed`.
+   * A link that would remove the user's password fails with `password_needed`.
    * Then call it again with only `password` or `removePassword`.
    */
   finishSignIn(
-    options?: CallOptions & { totpCode?: string; keepPassword?: boolean; removePassword?: boolean; password?: string; proof?: string },
+    options?: CallOptions & { totpCode?: string; removePassword?: boolean; password?: string; proof?: string },
   ): Promise<User | null>;
   /** Deletes the current user, who must be a guest or have signed in within 10 minutes. It needs `self_deletion`. */
   deleteUser(options?: CallOptions): Promise<void>;

@@ -27,8 +27,6 @@ export async function runWorker(events, request, handler, options = {}) {
   const intervalMs = (1000 * (Number(request.ack_wait ?? request.ackWait) || ACK_WAIT_SECONDS)) / 3;
   try {
     for await (const job of await events.consume({ ...request, manual_ack: true, prefetch: 1 }, options)) {
-      // A node before release 0.1.4 sends no request id.
-      job.request_id ||= job.id;
       await runJob(events, { ...queue, ids: [job.id] }, job, handler, intervalMs);
     }
   } catch (error) {

@@ -13,7 +13,7 @@ OMITTED: Any = object()
 
 
 def given_id(id: str | None) -> str | None:
-    """Turns an explicit None into an empty id, which the node reports or, under edition 2027, refuses."""
+    """Turns an explicit None into an empty id, which the node refuses."""
     if id is OMITTED:
         return None
     return "" if id is None else id

@@ -1,9 +1,7 @@
 """The error that every failed call raises, and the warnings about calls that succeeded."""
 
 import functools
-import inspect
 import logging
-import warnings
 from http.client import HTTPResponse
 from typing import Any, Literal
 
@@ -43,19 +41,6 @@ class CommonsError(Exception):
 
     def __str__(self) -> str:
         return f"{self.reason}: {self.detail} (outcome: {self.outcome})"
-
-
-class IgnoredFieldsWarning(UserWarning):
-    """The node ignored fields of a request that its endpoint does not have."""
-
-
-def warn_of_ignored(endpoint: str, fields: str) -> None:
-    """Issues the warning for the first caller outside this package, so that Python shows it once for each such line."""
-    package = __name__.partition(".")[0]
-    level, frame = 1, inspect.currentframe()
-    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == package:
-        level, frame = level + 1, frame.f_back
-    warnings.warn(f"{endpoint} ignored unknown fields: {fields}", IgnoredFieldsWarning, stacklevel=level)
 
 
 def log_warnings(path: str, reply: object) -> None:

@@ -23,7 +23,7 @@ _LONGEST_PAUSE_S = 0.5
 
 
 class Condition(TypedDict, total=False):
-    """A query that the stored record must match. It needs edition 2027."""
+    """A query that the stored record must match."""
 
     where: str
     params: Mapping[str, Any]
@@ -96,7 +96,7 @@ class Transaction:
         on: Sequence[str] = (),
         **changes: Unpack[Changes],
     ) -> None:
-        """Creates a record or changes it. Under edition 2027, `on` finds it by the fields of a unique index."""
+        """Creates a record or changes it. `on` finds it by the fields of a unique index."""
         write: Json = {**changes, "op": "upsert", "table": table, "record": record}
         if on:
             write["on"] = on

@@ -195,8 +195,6 @@ def _attempt(
             # A node refuses a body that is too large without reading it, and its answer may still be readable.
             pass
         response = connection.getresponse()
-        if ignored := response.getheader("Commons-Ignored-Fields"):
-            errors.warn_of_ignored(path.removeprefix("/v1/"), ignored)
         if response.status == 200:
             reply = take(Exchange(node, connection, sock, response))
             errors.log_warnings(path, reply)

@@ -53,8 +53,6 @@ class Worker:
 
     def _run_job(self, job: dict[str, Any], handler: Callable[[dict[str, Any]], object]) -> None:
         ids, attempt, finished = [job["id"]], job["attempt"], threading.Event()
-        # A node before release 0.1.4 sends no request id.
-        job["request_id"] = job.get("request_id") or job["id"]
         threading.Thread(target=self._keep, args=(ids, attempt, finished), daemon=True).start()
         try:
             handler(job)

@@ -75,6 +75,5 @@ function summary({ id, at, endpoint, method, path, target = "", table }) {
   const name = path ? `${method} ${path}` : endpoint || targetName(target);
   const isToday = new Date(at).toDateString() === new Date().toDateString();
   const details = [isToday ? clock(at) : moment(at), endpoint && targetName(target), table].filter(Boolean).join(" · ");
-  // A node of an older release gives no id.
-  return [h("div", { title: name }, id ? link(name, "calls", id) : name), h("small", { title: moment(at) }, details)];
+  return [h("div", { title: name }, link(name, "calls", id)), h("small", { title: moment(at) }, details)];
 }

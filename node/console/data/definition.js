@@ -84,17 +84,17 @@ export function referrers({ database, short, described }) {
 }
 
 /**
- * Replaces the table's definition or the database's lookups or `strict`, and returns the warnings. `SetSchema` replaces everything,
+ * Replaces the table's definition or the database's lookups, and returns the warnings. `SetSchema` replaces everything,
  * so the other parts are read again first, and the call is refused if this part is no longer what was shown.
  * @param {Table} shown
- * @param {{ definition?: Row, lookups?: Row, strict?: boolean }} change
+ * @param {{ definition?: Row, lookups?: Row }} change
  * @returns {Promise<string[]>}
  */
-export async function saveSchema(shown, { definition, lookups, strict }) {
+export async function saveSchema(shown, { definition, lookups }) {
   const { database, short, described = {}, definition: stored } = await describe(shown.name);
   if (definition ? !isSame(stored, shown.definition) : !isSame(described.lookups, shown.described?.lookups)) {
     throw new Error("The schema has changed since it was shown, so nothing was saved. Reload the page to see it as it is now.");
   }
   const tables = definition ? { ...described.tables, [short]: definition } : described.tables;
-  return (await call("db/SetSchema", { database, tables, lookups: lookups ?? described.lookups, strict: strict ?? described.strict })).warnings;
+  return (await call("db/SetSchema", { database, tables, lookups: lookups ?? described.lookups })).warnings;
 }

@@ -52,7 +52,7 @@ export function importDialog(table, changed) {
   ask(`Import into ${table.name}`, "Import", content, async () => {
     const items = await reading;
     chooser.disabled = replaces.disabled = true;
-    run ??= importer(table.name, items, replaces.checked, table.described?.edition > 2026);
+    run ??= importer(table.name, items, replaces.checked, Boolean(table.database));
     try {
       // Closing the dialog stops the import.
       while (content.isConnected && run.left() > 0) {
@@ -112,7 +112,7 @@ function problems(items, fate) {
  * @param {string} table
  * @param {Item[]} items
  * @param {boolean} replaces
- * @param {boolean} keepsStamps Whether the table's edition takes stamped times only from a call that asks for it.
+ * @param {boolean} keepsStamps Whether to ask for the file's stamped times to be kept. Only the tables of a database have any.
  */
 function importer(table, items, replaces, keepsStamps) {
   const waiting = items.filter((item) => item.record);

@@ -24,7 +24,7 @@ export function outbox({ signal, catalogue, path: [service = "user"] }) {
     label: BOXES[service],
     filters: [filterField("Recipient", "to")],
     async load({ to }, signal) {
-      const { mails, messages } = await call(`${service}/Outbox`, { to: to?.trim() }, signal);
+      const { mails, messages } = await call(`${service}/Outbox`, { to: to?.trim() || undefined }, signal);
       return { rows: mails ?? messages };
     },
     columns: service === "sms" ? columns : [["Subject", opener], ...columns],

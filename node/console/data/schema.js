@@ -10,14 +10,13 @@ import { cell, grid, link } from "./grid.js";
 
 /** @import { Field, Table } from "./definition.js" */
 /** @import { Row, Values } from "./grid.js" */
-/** @typedef {(shown: Table, change: { definition?: Row, lookups?: Row, strict?: boolean }) => Promise<void>} Save */
+/** @typedef {(shown: Table, change: { definition?: Row, lookups?: Row }) => Promise<void>} Save */
 
 const TYPES = ["string", "integer", "number", "boolean", "array", "object"];
 const EFFECTS = [["restrict", "Refuse the deletion"], ["cascade", "Delete this record too"], ["unset", "Remove the field"]];
 const STANDALONE = "A standalone table has no schema. The tables of a database have one: choose “New table” and a name such as `shop/orders`.";
 const SETTER_HELP = "`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule. If it is empty, whoever may write the record sets it.";
 const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `rules`, `limits`, `indexes`, `search`, `vector` and `topic`.";
-const STRICT_HELP = "A strict database refuses a query, a rule or an index with a misspelt field. Any other only warns of it.";
 const LOOKUP_HELP = 'The lists that rules can test with `in`, such as `"joined": "members.team where user == $user"`.';
 
 /**
@@ -62,17 +61,12 @@ export function schemaCards(signal, table) {
     const shown = table;
     ask(title, "Save", jsonField("JSON", "json", value, help), ({ json }) => save(shown, { [part]: parseObject("The text", json) }));
   };
-  const editOptions = () => {
-    const box = field("Strict", input({ name: "strict", type: "checkbox", checked: Boolean(table.described?.strict) }), STRICT_HELP);
-    ask(`Options of ${table.database}`, "Save", box, ({ strict }) => save(table, { strict: Boolean(strict) }));
-  };
   return [
     card("Fields", fields,
       button("Edit as JSON", () => editJson(`Definition of ${table.name}`, "definition", table.definition ?? {}, DEFINITION_HELP)),
       button("Add a field", () => editField(table, undefined, save)),
     ),
     card(`Lookups of ${table.database}`, lookups,
-      button("Database options", editOptions),
       button("Edit lookups", () => editJson(`Lookups of ${table.database}`, "lookups", table.described?.lookups, LOOKUP_HELP))),
     h("p.muted", "If a project file describes this database, make the same change there, or the next push undoes it."),
   ];
@@ -113,7 +107,7 @@ function editField(table, shown, save) {
   const content = h("div.fields.pairs",
     field("Name", input({ name: "name", value: name, readonly: Boolean(shown), required: true }), ""),
     field("Type", select([...types, ["", "Any"]], { name: "type", value: before.type }), ""),
-    field("Default", input({ name: "default", value: before.default }), "It applies to new records."),
+    field("Default", input({ name: "default", value: before.default }), "It also reaches the stored records that lack the field."),
     field("Allowed values", textarea("values", 2, before.values), "One on each line. If there are none, all are allowed."),
     field("Refers to", select([["", "No table"], ...tables], { name: "target", value: referredTable(reference) }), ""),
     field("If that record is deleted", select(EFFECTS, { name: "effect", value: reference.trim().split(/\s+/)[1] }), ""),
@@ -157,7 +151,7 @@ function editField(table, shown, save) {
  * @param {Save} save
  */
 function removeField(table, name, save) {
-  const effect = h("p", "Records keep their values, but the field is no longer checked or protected.");
+  const effect = h("p", "Records keep their values, but the field is no longer protected. Unless the schema allows other fields, writes and queries cannot name it.");
   ask(`Remove ${name} from the schema?`, "Remove", effect, () => save(table, { definition: withField(table.definition ?? {}, name, {}) }));
 }
 

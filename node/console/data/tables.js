@@ -27,7 +27,7 @@ const BESIDE_MAX = 100;
 export async function tables(context) {
   const { signal, path: [name, part, ...rest] } = context;
   if (name) return one(context, await describe(name, signal), part, rest);
-  const help = "A name such as `shop/orders` puts the table into the database `shop`, where it can have a schema and references.";
+  const help = "A name such as `shop/orders` puts the table into the database `shop`, where it can have a schema, references and rules for end users.";
   const create = () => ask("New table", "Create", field("Name", input({ name: "table", required: true }), help), async ({ table }) => {
     await createTable(table.trim());
     location.assign(href("tables", table.trim()));
@@ -52,13 +52,13 @@ async function createTable(name) {
 }
 
 /**
- * Returns the names of all databases. There are none during an upgrade, or for a token that may list only tables.
+ * Returns the names of all databases. There are none for a token that may list only tables.
  * @param {AbortSignal} signal
  * @returns {Promise<string[]>}
  */
 async function databaseNames(signal, after = "") {
   const { databases = [], cursor } = await call("db/ListDatabases", { limit: 1000, cursor: after }, signal).catch((error) => {
-    if (!["upgrade_pending", "insufficient_scope"].includes(error.body?.reason)) throw error;
+    if (error.body?.reason !== "insufficient_scope") throw error;
     return {};
   });
   return cursor ? databases.concat(await databaseNames(signal, cursor)) : databases;
@@ -104,20 +104,13 @@ export const TABLES = {
   label: "Tables",
   async load(request, signal) {
     const { tables, cursor } = await listTables(request, signal);
-    const rows = await Promise.all(tables.map(async (row) => {
-      if (row.rules) return row;
-      const [size, rules] = await Promise.all([
-        call("db/Count", row, signal),
-        // The table may have been dropped a moment ago, or the token may not be allowed to read rules.
-        call("db/ReadRules", row, signal).catch(() => null),
-      ]);
-      return { ...row, count: size.count, rules };
-    }));
+    const withCount = async (/** @type {Row} */ { table }) => ({ table, count: (await call("db/Count", { table }, signal)).count });
+    const rows = await Promise.all(tables.map((row) => (row.rules ? row : withCount(row))));
     return { rows, cursor };
   },
   columns: [
     ["Table", (row) => link(row.table, "tables", row.table)],
-    ["End users", (row) => (row.rules ? tableAccess(row.rules) : "–")],
+    ["End users", (row) => tableAccess(row.rules ?? {})],
     ["Records", (row) => count(row.count), "number"],
   ],
   key: (row) => row.table,

@@ -3,7 +3,7 @@
 import { call } from "../lib/api.js";
 import { fill, h, prose } from "../lib/dom.js";
 import { capital } from "../lib/format.js";
-import { badge, card, field, form, input, notice, select } from "../lib/widgets.js";
+import { badge, card, empty, field, form, input, notice, select } from "../lib/widgets.js";
 import { jsonField, textarea } from "./dialogs.js";
 import { parseObject } from "./exact.js";
 import { filterField, grid } from "./grid.js";
@@ -16,6 +16,7 @@ import { checkUnchanged, CONDITION_HELP, OPERATIONS } from "./rules.js";
 /** A request holds 1 MiB, and a record up to 256 KiB. */
 const REQUEST_CHARS_MAX = 250_000;
 const LIMITS = "An update must also pass its rule after the change. Protected fields, the schema and references can still refuse a write.";
+const STANDALONE = "End users cannot reach a standalone table. The tables of a database have rules: choose “New table” and a name such as `shop/orders`.";
 
 /** @param {boolean} isAllowed */
 const verdict = (isAllowed) => (isAllowed ? badge("Allowed", "good") : badge("Refused", "bad"));
@@ -29,6 +30,7 @@ const failure = (error) => notice("bad", error.message, error.body?.hint);
  * @param {string} [user] The id of the user to begin with.
  */
 export async function ruleCards(signal, table, user) {
+  if (!table.database) return h("div.card", empty(STANDALONE));
   const read = () => call("db/ReadRules", { table: table.name });
   let stored = await read();
   const areas = OPERATIONS.map((operation) => textarea(operation, 2, stored[operation]));
@@ -64,7 +66,7 @@ function trialCards(signal, table, typed, first) {
   const caller = (/** @type {AbortSignal} */ signal) => identify(who.value.trim(), proof.value, signal);
   const list = grid(signal, {
     label: "What the user may do",
-    filters: [h("div.main", field("User's email or id", who, "")), table.database && field("Address", proof, ""), filterField("Query", "query")],
+    filters: [h("div.main", field("User's email or id", who, "")), field("Address", proof, ""), filterField("Query", "query")],
     apply: "Try",
     async load({ query, limit, cursor: after }, signal) {
       const [{ rows, cursor, warnings }, { note, ...user }] = await Promise.all([readRows(table, { query, limit, cursor: after }, signal), caller(signal)]);

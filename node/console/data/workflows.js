@@ -31,7 +31,7 @@ const optionalJson = (label, text) => (text.trim() ? parseAs("json", label, text
 const runLink = (run) => link(run, "workflows", run.slice(0, run.indexOf("/")), run.slice(run.indexOf("/") + 1));
 /** @param {string} hint */
 const versionField = (hint) => field("Version", input({ name: "version", type: "number", min: 1 }), hint);
-const upgradeField = () => field("Move pinned runs to the version in use", input({ name: "upgrade", type: "checkbox" }), "");
+const upgradeField = () => field("Move runs to the version in use", input({ name: "upgrade", type: "checkbox" }), "");
 /** @param {string} text One name on each line. */
 const names = (text) => text.split("\n").filter(Boolean);
 
@@ -125,7 +125,7 @@ function oneWorkflow(signal, name) {
   const remove = () => askToDelete(`the workflow ${name}`, "Its code, log, schedule and topic are deleted. Its runs stay, and those that are unfinished fail.", () =>
     call("workflow/DeleteWorkflow", { name }).then(() => location.assign(href("workflows"))));
   const rollBack = () => ask(`Roll back ${name}?`, "Roll back", [
-    h("p", "Runs continue with the code and settings of that version, unless they are pinned. Upgrade the pinned ones afterwards."),
+    h("p", "New runs get the code and settings of that version. Unfinished runs keep theirs until you upgrade them."),
     versionField("Leave it empty for the one before the version in use."),
   ], ({ version }) => call("workflow/Rollback", { name, version: Number(version) }));
   const upgradeAll = () => askToUpgrade(`the runs of ${name}`, { name }, runs.refresh);
@@ -215,9 +215,7 @@ function oneRun(signal, address) {
     if (!run) return h("div.card", empty("This run does not exist, or it has expired."));
     /** @type {[string, () => unknown][]} */
     const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]] : [["Delete run", remove]];
-    // Only a failed run of edition 2027, which does not expire, can be cancelled without undo.
-    if (run.status === "failed" && !run.expires) actions.unshift(["Cancel run", cancel]);
-    if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal], ["Cancel and undo", undo]);
+    if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]);
     if (["running", "failed"].includes(run.status)) actions.push(["Upgrade", () => askToUpgrade(title, address, view.refresh)]);
     // The key keeps a focused button from turning into another when the status changes.
     const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));

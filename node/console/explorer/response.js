@@ -45,7 +45,7 @@ export function responseCard(context, service, endpoint) {
       if (isStream(endpoint)) return await follow(response, signal);
       const reply = parseExact(await response.text());
       unsettled = null;
-      show([badge("200 OK", "good"), facts()], ignored(response), Object.entries(reply).map(picture), codeBlock(json(reply)));
+      show([badge("200 OK", "good"), facts()], Object.entries(reply).map(picture), codeBlock(json(reply)));
     } catch (error) {
       if (signal.aborted) return;
       showError(error, facts());
@@ -68,7 +68,7 @@ export function responseCard(context, service, endpoint) {
       running.abort();
       end("stopped");
     });
-    show([badge("live", "good"), counter, stop], ignored(response), list);
+    show([badge("live", "good"), counter, stop], list);
     element.scrollIntoView({ block: "nearest" });
     let [seen, last] = [0, null];
     try {
@@ -89,11 +89,6 @@ export function responseCard(context, service, endpoint) {
   }
 
   return { element, showExample, send: sendRequest };
-}
-
-function ignored(response) {
-  const fields = response.headers.get("Commons-Ignored-Fields");
-  return fields && notice("warn", `Unknown fields were ignored: ${fields}`, "Check their spelling.");
 }
 
 function picture([name, value]) {
