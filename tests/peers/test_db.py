@@ -68,7 +68,7 @@ def schema(rng: random.Random) -> tuple[Json, list[str]]:
         if is_unique:
             indexes["team", "author"] = True
         tables[table] = {
-            "schema": {"properties": {"points": {"type": "integer", "minimum": 0}}},
+            "schema": {"properties": {"author": {"type": "string"}, "points": {"type": "integer", "minimum": 0}}},
             "rules": {verb: rule for verb, (rule, _) in rules.items()},
             "references": {column: f"{TARGETS[column]} {action}" for column, action in references.items()},
             "indexes": [{"fields": list(fields), "unique": unique} for fields, unique in indexes.items()],

@@ -181,7 +181,7 @@ class Paths(WithPostgres):
                 rng = random.Random(seed)
                 schema = Schema(rng)
                 tables, statements = schema.definitions()
-                self.reset(statements, tables=tables, strict=True)
+                self.reset(statements, tables=tables)
                 self.fill(rng, schema)
                 for _ in range(QUERIES):
                     self.compare(rng, schema, tables, seen)

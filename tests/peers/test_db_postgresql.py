@@ -1,4 +1,4 @@
-"""Generated questions to a database of edition 2027 get PostgreSQL's answer, or are refused. See README.md."""
+"""Generated questions to a database get PostgreSQL's answer, or are refused. See README.md."""
 
 import json
 import math
@@ -65,7 +65,7 @@ class AgainstPostgresql(PeerTest):
     def load(self, tables: dict[str, list[Record]]) -> None:
         for database in DATABASES:
             defined = definitions(indexed=database == "indexed")
-            self.node.call("db/SetSchema", database=database, edition=2027, tables=defined)
+            self.node.call("db/SetSchema", database=database, tables=defined)
         for table, rows in tables.items():
             columns = ", ".join(f"{name} {POSTGRESQL_TYPES[kind]}" for name, kind in FIELDS[table].items())
             source = f"json_populate_recordset(NULL::{table}, {literal(json.dumps(rows))})"

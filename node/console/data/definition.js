@@ -65,7 +65,7 @@ export function fieldsOf({ database, definition = {} }) {
  * @param {Row} root
  * @returns {Row}
  */
-function resolved(schema, root) {
+export function resolved(schema, root) {
   if (typeof schema !== "object" || !schema) return {};
   const { $ref, ...rest } = schema;
   if (typeof $ref !== "string") return schema;

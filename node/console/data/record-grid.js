@@ -42,10 +42,10 @@ export function recordGrid(context, table, [name, id]) {
   async function queryFor(text, signal) {
     const words = wordsOf(text);
     cautions = [];
-    if (words.length === 0) return { query: text, params: name ? { id } : undefined };
+    if (words.length === 0) return { query: text, params: name && /\$id\b/.test(text) ? { id } : undefined };
     const ends = await Promise.all(["asc", "desc"].map((order) => readRows(table, { order, limit: SAMPLE_RECORDS, expand: [] }, signal)));
     const texts = await Promise.all(words.map(async (word) => [word, ...(await users.idsOf(word))]));
-    const { skipped, ...query } = wordQuery(texts, fields, ends.flatMap(({ rows }) => rows.map(({ record }) => record)));
+    const { skipped, ...query } = wordQuery(texts, table, ends.flatMap(({ rows }) => rows.map(({ record }) => record)));
     if (skipped.length > 0) cautions = [`The search leaves out ${plural(skipped.length, "field")}, such as ${skipped[0]}. Use fewer words, or a query.`];
     return query;
   }

@@ -137,13 +137,14 @@ async function deletingAsksFirst() {
   assert.deepEqual([await count("drafts"), await count("users")], [0, 1]);
 }
 
-async function ignoredFieldsAreShown() {
+async function anUnknownFieldIsRefused() {
   await page.goto(`${address}/#/services/helloworld/Call`);
   await see("/v1/helloworld/Call");
   await page.getByRole("radio", { name: "JSON" }).check();
   await page.getByLabel("Request as JSON").fill(`{"name": "Ann", "colour": "red"}`);
+  refusals.push(/^400 .*helloworld\/Call/);
   await press("Send");
-  await see("Unknown fields were ignored: colour");
+  await see("unknown_field");
 }
 
 async function traceTheCall() {
@@ -307,7 +308,7 @@ async function onAPhone() {
 
 const STEPS = [
   firstVisit, findAndCallByKeyboard, copiedCodeRuns, copiedCodeKeepsDigitsAndRunsNoKey, aLostAnswerCountsOnce, traceTheCall,
-  deletingAsksFirst, ignoredFieldsAreShown, tailAStream, accountTokenRevoke,
+  deletingAsksFirst, anUnknownFieldIsRefused, tailAStream, accountTokenRevoke,
   operatorsPages, suspendAndDelete, retryAParkedMessage, drainAndUndrain, oldNewsIsMarked, aKilledNodeIsSeen, removeIt, onAPhone,
 ];
 

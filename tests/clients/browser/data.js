@@ -190,6 +190,12 @@ async function aRuleOpensATable() {
 
   await page.goto(`${address}/#/tables/orders`);
   await page.getByRole("link", { name: "Rules" }).click();
+  await see("End users cannot reach a standalone table");
+
+  await api("db/SetSchema", { database: "till", tables: { sales: {} } });
+  await api("db/Batch", { table: "till/sales", writes: [true, false, true].map((paid) => ({ record: { paid } })) });
+  assert.equal((await post("db/Count", { table: "till/sales" }, secret)).status, 403);
+  await page.goto(`${address}/#/tables/till%2Fsales/rules`);
   refusals.push(/^400 .*db\/SetRules/);
   await type("Read", "paid ==");
   await press("Save");
@@ -198,7 +204,7 @@ async function aRuleOpensATable() {
   await look("table-rules");
   await press("Save");
   await see("The rules are saved");
-  assert.equal((await api("db/Count", { table: "orders" }, secret)).count, 14);
+  assert.equal((await api("db/Count", { table: "till/sales" }, secret)).count, 2);
 }
 
 async function usersAreManaged() {

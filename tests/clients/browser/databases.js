@@ -20,6 +20,7 @@ const TASKS = {
       zip: { type: ["string", "null"] },
       tags: { type: "array" },
     },
+    additionalProperties: true,
     $defs: { points: { type: "integer", minimum: 0 } },
   },
   references: { team: "teams cascade" },
@@ -115,16 +116,15 @@ async function referencesAreLinks() {
   await follow("tasks.team", modal());
   await see(`$id is ${red}`);
   assert.deepEqual(await page.locator("tbody .opener").allTextContents(), ["Plan the launch", "000123"]);
+  // This query leaves `$id` unused.
+  await search("points > 3", "Buy fuel");
 }
 
 async function theSchemaIsEdited() {
   await follow("Schema");
   await press("Edit title");
   await control("Default").fill("Untitled");
-  await press("Save", modal());
-  await see("stored records do not get the default of title", modal());
-  await page.keyboard.press("Escape");
-  await modal().waitFor({ state: "detached" });
+  await confirm("Save");
   await row("Untitled").waitFor();
   await press("Add a field");
   await control("Name").fill("due");
@@ -335,21 +335,18 @@ async function sqlIsRunChartedAndExported() {
   await look("sql");
 }
 
-async function aMisspeltFieldIsShownAndStrictIsKept() {
-  await api("db/SetSchema", { database: "typos", tables: { posts: { schema: { properties: { title: {} }, additionalProperties: false } } } });
+async function aMisspeltFieldIsRefused() {
+  await api("db/SetSchema", { database: "typos", tables: { posts: { schema: { properties: { title: {} } } } } });
   await open("tables", "typos/posts");
   // The previous page has a field called Query too.
   await see("0 records in the table");
   await page.getByLabel("Query").fill("titel == 1");
+  refusals.push(/^400 .*db\/Read/);
   await press("Apply");
   await see(/titel.*title/, page.locator(".notice"));
   await follow("Schema");
-  await press("Database options");
-  await control("Strict").check();
-  await confirm("Save");
   await press("Edit lookups");
   await confirm("Save");
-  assert.equal((await api("db/DescribeDatabase", { database: "typos" })).strict, true);
 }
 
 /** Waits until the grid's first column has exactly these texts. */
@@ -360,6 +357,19 @@ async function search(text, ...names) {
   await page.getByLabel("Search or query").fill(text);
   await press("Apply");
   await listed(...names);
+}
+
+/** `db` would refuse a query of the undeclared fields, of `zip` as a number, and of a `size` that the enum lacks. */
+async function wordsAreSearchedInAClosedTable() {
+  const declare = (posts) => api("db/SetSchema", { database: "closed", tables: { posts } });
+  await declare({});
+  await api("db/Create", { table: "closed/posts", record: { id: "1", title: "Tea", size: 1, zip: 7, old: "x", place: { city: "Ulm", old: "y" } } });
+  await api("db/Create", { table: "closed/posts", record: { id: "2", title: "Jam 2.5", size: 3 } });
+  const [text, place] = [{ type: "string" }, { properties: { city: {} } }];
+  await declare({ schema: { properties: { id: { type: "integer" }, title: text, size: { type: "integer", enum: [1, 3] }, zip: text, place } } });
+  await open("tables", "closed/posts");
+  await see("2 records in the table");
+  for (const [words, ...names] of [["2.5", "Jam 2.5"], ["ulm", "Tea"], ["3", "Jam 2.5"]]) await search(words, ...names);
 }
 
 async function wordsAreSearched() {
@@ -425,7 +435,7 @@ async function aWriteWhoseAnswerIsLostTakesEffectOnce() {
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
   filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
-  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported, aMisspeltFieldIsShownAndStrictIsKept,
+  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported, aMisspeltFieldIsRefused, wordsAreSearchedInAClosedTable,
   wordsAreSearched, columnsAreSortedChosenAndExported, aWriteWhoseAnswerIsLostTakesEffectOnce,
 ];
 

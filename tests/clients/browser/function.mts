@@ -12,12 +12,23 @@ export async function typed(tenant: string) {
   await commons.transaction(tenant, (tx) => tx.get("anything", "1"));
 }
 
-/** Released programs pass values of the request types, which have since gained fields that need the edition. */
+/** A program may pass a value of a request type, whose maps have any keys. */
 export async function wholeRequest(request: { id: string; where?: string; increment?: Record<string, unknown> }) {
   await commons.db.update({ ...request, table: "app/tasks", record: {} });
   await commons.db.delete({ ...request, table: "app/tasks" });
   await commons.db.batch({ table: "app/tasks", writes: [{ ...request, op: "delete" }] });
   await commons.db.transact({ database: "app", writes: [{ ...request, table: "tasks", op: "update" }] });
+}
+
+export async function conditions() {
+  await commons.db.update({ table: "app/tasks", id: "1", record: {}, increment: { points: 1 } });
+  await commons.db.batch({ table: "app/tasks", writes: [{ op: "delete", id: "1", where: "points > 1" }] });
+  await commons.db.transact({ database: "app", writes: [{ table: "tasks", op: "delete", id: "1", where: "points > 1" }] });
+  await commons.transaction("app", (tx) => {
+    tx.delete("tasks", "1", { where: "points > 1" });
+    tx.update("tasks", "1", {}, { where: "points > 1" });
+    tx.upsert("tasks", { on: ["title"] }, {});
+  });
 }
 
 export async function untyped() {
@@ -34,20 +45,10 @@ export async function mistakes() {
   (await commons.db.read({ table: "app/tasks" })).records.map((task) => task.titel);
   // @ts-expect-error there is no such endpoint
   await commons.db.raed({ table: "app/tasks" });
-  // @ts-expect-error without the edition, only Transact increments
-  await commons.db.update({ table: "app/tasks", id: "1", record: {}, increment: { points: 1 } });
-  // @ts-expect-error without the edition, a write has no condition
-  await commons.db.batch({ table: "app/tasks", writes: [{ op: "delete", id: "1", where: "points > 1" }] });
-  // @ts-expect-error the same holds in a transaction
-  await commons.db.transact({ database: "app", writes: [{ table: "tasks", op: "delete", id: "1", where: "points > 1" }] });
-  await commons.transaction("app", (tx) => {
-    // @ts-expect-error and in a callback
-    tx.delete("tasks", "1", { where: "points > 1" });
-    // @ts-expect-error an update has no condition either
-    tx.update("tasks", "1", {}, { where: "points > 1" });
-    // @ts-expect-error without the edition, only an id finds the record
-    tx.upsert("tasks", { on: ["title"] }, {});
-  });
+  // @ts-expect-error a task has no such field to increment
+  await commons.db.update({ table: "app/tasks", id: "1", record: {}, increment: { pionts: 1 } });
+  // @ts-expect-error the average of nothing is null
+  (await commons.db.aggregate({ table: "app/tasks", field: "points" })).avg.toFixed();
   // @ts-expect-error that needs setPassword
   await commons.user.update({ id: "1", password: "a long password" });
   // @ts-expect-error deployed code names a write with key

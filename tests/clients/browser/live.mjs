@@ -217,14 +217,14 @@ async function aSlowStreamDelaysOneWriteAndIsNotConnected(options) {
 
 async function aWriteThatTheReadRuleHidesIsNotShown(options) {
   const [admin] = connect(options);
-  await admin.db.create({ table: "moderated", record: { id: "a", approved: true } });
-  await admin.db.setRules({ table: "moderated", read: "approved == true", create: "approved == false" });
+  await admin.db.setSchema({ database: "site", tables: { moderated: { rules: { read: "approved == true", create: "approved == false" } } } });
+  await admin.db.create({ table: "site/moderated", record: { id: "a", approved: true } });
   const { secret } = await admin.account.createPublishableToken({ scopes: ["user", "db"] });
   const [client] = connect({ ...options, token: secret });
   await client.auth.signUp({ email: "live@example.com", password: "correct horse battery" });
-  const view = mount(client, () => ({ table: "moderated" }));
+  const view = mount(client, () => ({ table: "site/moderated" }));
   await until(() => view.page.connected);
-  await client.db.create({ table: "moderated", record: { id: "b", approved: false } });
+  await client.db.create({ table: "site/moderated", record: { id: "b", approved: false } });
   equal([view.ids(), view.page.connected], ["a", true]);
 }
 

@@ -9,7 +9,7 @@ const { address, token, more: [otherAddress, binary, listen], withPage, inspect 
 const MARKUP = "<img src=x onerror=alert(1)>";
 const WIDTHS = process.env.CONSOLE_WIDTHS?.split(",").map(Number);
 const WORKFLOW = `export const checkout = workflow(async (flow, order) => {
-  await flow.step("reserve", () => commons.call("db", "Create", { table: "orders", record: order }));
+  await flow.step("reserve", () => commons.call("db", "Create", { table: "shop/orders", record: order }));
   await flow.step("ship", () => {
     if (!order.street) throw new Error("no street for " + order.name);
   }, { retries: 1, backoff: "10ms" });
@@ -35,6 +35,7 @@ async function api(key, endpoint, body, tries = 20) {
 async function deploy() {
   await api(token, "account/Create", { account: "shop" });
   const { secret } = await api(token, "account/CreateToken", { account: "shop", scopes: ["*", "account:read"] });
+  await api(secret, "db/SetSchema", { database: "shop", tables: { orders: {} } });
   for (const left of [0, 1, 2]) await api(secret, "db/Create", { table: "stock", record: { left } });
   await api(secret, "workflow/Deploy", { source: WORKFLOW });
   const deployed = await api(secret, "function/Deploy", { name: "order", runtime: "js", source: FUNCTION });

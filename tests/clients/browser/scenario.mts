@@ -35,7 +35,7 @@ export async function run(url: string, token: string, id: string) {
   equal((await new Commons({ url: ["http://127.0.0.1:1", url], token }).wallet.balance({ id })).balance, credited.balance);
   await lostAnswers(url, token, id);
   await streams(commons, id);
-  await ignoredFields(url, token, id);
+  await unknownFields(url, token, id);
   await warnings(url, token);
   await traceIds(url, token, id);
 }
@@ -58,34 +58,21 @@ async function traceIds(url: string, token: string, id: string) {
 
 async function warnings(url: string, token: string) {
   const reported: string[] = [];
-  const commons = new Commons({ url, token, onWarning: (warning, endpoint) => reported.push(`${endpoint} ${warning.includes("title")}`) });
-  const schema = { properties: { title: {} }, additionalProperties: false };
-  await commons.db.setSchema({ database: "typos", tables: { posts: { schema } } });
-  const request = { table: "typos/posts", query: "titel == 1" };
-  await commons.db.read(request);
-  const changes = await commons.db.watch({ ...request, existing: true });
-  await changes.next();
-  await changes.return();
-  equal(reported, ["db/Read true", "db/Watch true"]);
-
-  const ignored: string[] = [];
-  const { db } = new Commons({ url, token, onWarning: () => {}, onIgnoredFields: (fields) => ignored.push(...fields) });
-  const { id } = await db.create({ table: "typos/posts", record: { title: "first" } });
-  equal((await db.get<{ title: string }>({ table: "typos/posts", id })).record.title, "first");
-  equal((await db.read({ table: "typos/posts", id: undefined, limit: 1 })).records.length, 1);
-  equal(ignored, ["id"]);
+  const commons = new Commons({ url, token, onWarning: (warning, endpoint) => reported.push(`${endpoint} ${warning.includes("format")}`) });
+  await commons.db.setSchema({ database: "typos", tables: { posts: { schema: { properties: { title: { format: "email" } } } } } });
+  equal(reported, ["db/SetSchema true"]);
 }
 
-async function ignoredFields(url: string, token: string, id: string) {
-  const reported: string[] = [];
-  const onIgnoredFields = (fields: string[], endpoint: string) => reported.push(`${endpoint} ${fields.join("+")}`);
-  const commons = new Commons({ url, token, onIgnoredFields });
-  const [request, stop] = [{ id, topic: id, colour: "red" }, new AbortController()];
-  await commons.wallet.balance({ id });
-  await commons.wallet.balance(request);
-  await commons.mq.subscribe(request, { signal: stop.signal });
-  stop.abort();
-  equal(reported, ["wallet/Balance topic+colour", "mq/Subscribe id+colour"]);
+async function unknownFields(url: string, token: string, id: string) {
+  // A stored page still passes this option.
+  const options = { url, token, edition: 2026 };
+  const { wallet, mq, db } = new Commons(options);
+  const request = { id, topic: id, colour: "red" };
+  equal((await failure(wallet.balance(request))).reason, "unknown_field");
+  equal((await failure(mq.subscribe(request))).reason, "unknown_field");
+  await db.create({ table: "targets", record: { title: "first" } });
+  equal((await failure(db.read({ table: "targets", id: undefined }))).reason, "bad_id");
+  equal((await failure(wallet.credit({ id: undefined, amount: 1, reference: "nobody" }))).reason, "bad_field");
 }
 
 const REFUSAL = JSON.stringify({ code: 403, detail: "no", reason: "forbidden", outcome: "not_run", source: "cluster" });

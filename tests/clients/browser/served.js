@@ -140,7 +140,7 @@ async function anExpiredTokenIsRenewedOnce(page) {
         return bearer.endsWith("cmn_old") ? Response.json(expired, { status: 401 }) : fetch(url, init);
       },
     });
-    const create = () => commons.db.create({ table: "mine", record: { owner: stored.user.id } });
+    const create = () => commons.db.create({ table: "app/mine", record: { owner: stored.user.id } });
     await Promise.all([create(), create()]);
     const creates = calls.filter(({ endpoint }) => endpoint === "Create");
     const renewals = calls.filter(({ endpoint }) => endpoint === "Refresh").map(({ isPublishable }) => isPublishable);
@@ -151,7 +151,7 @@ async function anExpiredTokenIsRenewedOnce(page) {
 
 async function sessions(page, viaProxy, known) {
   await page.evaluate(async () => {
-    await admin.db.setRules({ table: "mine", read: "owner == $user", create: "owner == $user" });
+    await admin.db.setSchema({ database: "app", tables: { mine: { rules: { read: "owner == $user", create: "owner == $user" } } } });
     await user.auth.signUp({ email: "ada@example.com", password: "correct horse battery" });
   });
   await anExpiredTokenIsRenewedOnce(page);
@@ -169,13 +169,13 @@ async function sessions(page, viaProxy, known) {
       return (socket = new WebSocket(url));
     };
     const commons = new Commons({ token: publishable, WebSocket: Observed });
-    const changes = await commons.db.watch({ table: "mine", existing: true });
+    const changes = await commons.db.watch({ table: "app/mine", existing: true });
     const ops = await take(changes, 4);
     // The node ends a stream in this way when its access token expires.
     const error = { code: 401, detail: "", reason: "access_token_expired", outcome: "not_run", source: "cluster" };
     socket.dispatchEvent(new MessageEvent("message", { data: JSON.stringify({ id: 1, error }) }));
-    await admin.db.create({ table: "mine", record: { owner: "somebody else" } });
-    await admin.db.create({ table: "mine", record: { owner: id, n: 1 } });
+    await admin.db.create({ table: "app/mine", record: { owner: "somebody else" } });
+    await admin.db.create({ table: "app/mine", record: { owner: id, n: 1 } });
     let change;
     do [change] = await take(changes, 1);
     while (change.op === "sync");
@@ -198,7 +198,7 @@ async function sessions(page, viaProxy, known) {
     await user.auth.signIn({ email: "ada@example.com", password: "correct horse battery" });
     const { email } = await told;
     const { session_id } = JSON.parse(Object.values(localStorage)[0]);
-    const changes = await user.db.watch({ table: "mine", existing: true });
+    const changes = await user.db.watch({ table: "app/mine", existing: true });
     await user.auth.signOut();
     const failure = (promise) => promise.catch((error) => error.reason);
     return [email, await failure(changes.next()), await failure(user.user.refresh({ session_id }))];

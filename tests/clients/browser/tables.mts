@@ -11,12 +11,12 @@ export async function typed() {
   await commons.db.create({ table: "app/tasks", record: { title: "Plan", team: "red", tags: ["a"], due: null } });
   await commons.db.update({ table: "app/tasks", id: "1", record: { status }, unset: ["due"] });
   await commons.db.batch({ table: "app/tasks", writes: [{ record: { title: "a", team: "red" } }, { op: "delete", id: "1" }] });
-  await commons.db.create({ table: "logs", record: { anything: 1 } });
+  await commons.db.create({ table: "app/logs", record: { anything: 1 } });
   const nested = await commons.db.read({ table: "app/tasks", orderBy: "team.name desc nulls last", expand: ["team.tasks.team"] });
   const related = nested.records[0]._expand?.team?._expand;
   texts.push(related?.["tasks.team"]?.[0].title, related?._truncated?.[0], nested.warnings?.[0]);
   await commons.db.read({ table: "app/teams", orderBy: "count(tasks.team) desc" });
-  await commons.db.read({ table: "logs", orderBy: "anything", fields: ["anything"] });
+  await commons.db.read({ table: "app/logs", orderBy: "anything", fields: ["anything"] });
   await commons.db.transact({ database: "app", writes: [{ op: "update", table: "tasks", id: "1", increment: { points: 1 } }] });
   for await (const { record } of await commons.db.watch({ table: "app/tasks" })) texts.push(record?.title);
   for await (const team of commons.db.read.items({ table: "app/teams" })) texts.push(team._expand?.["tasks.team"]?.[0].title);
@@ -40,7 +40,7 @@ export async function chosenFields() {
   await commons.db.read({ table: "app/tasks", fields: ["titel"] });
   // @ts-expect-error this field was not read
   await commons.transaction("app", async (tx) => (await tx.read("tasks", { fields: ["title"] })).records[0].created);
-  return (await commons.db.read({ table: "logs", fields: ["anything"] })).records[0].anything;
+  return (await commons.db.read({ table: "app/logs", fields: ["anything"] })).records[0].anything;
 }
 
 export async function workflows() {

@@ -47,6 +47,7 @@ withPage(async (page, refusals) => {
   await confirm("Done");
   assert.ok((await post("Deploy", { source: source("") })).ok);
   await press("Retry");
+  await page.getByLabel("Move runs to the version in use").check();
   await confirm("Retry");
   await Promise.all([row(/ship.*Completed.*P-1/), row(/delivered.*Waiting.*Due/)]);
   await press("Send signal");
@@ -79,7 +80,7 @@ withPage(async (page, refusals) => {
   await follow("third");
   await row(/delivered.*Waiting/);
 
-  await post("Deploy", { source: "export const checkout = workflow(async () => {}, { pinned: true })" });
+  await post("Deploy", { source: "export const checkout = workflow(async () => {})" });
   await press("Upgrade");
   await press("Upgrade", page.getByRole("dialog"));
   await see('does not reach the step "charge"');
@@ -88,7 +89,7 @@ withPage(async (page, refusals) => {
   await confirm("Cancel and undo");
   await row(/delivered.*the run was cancelled/);
 
-  await post("Deploy", { source: 'export const stuck = workflow(async () => { throw "for good"; })', edition: 2027 });
+  await post("Deploy", { source: 'export const stuck = workflow(async () => { throw "for good"; })' });
   await post("Start", { name: "stuck", id: "first", input: {} });
   await follow("Workflows");
   await follow("All runs");

@@ -70,7 +70,7 @@ async function setUp(sides) {
   const teams = users.map((lead, n) => ({ op: "create", table: "teams", id: `t${n}`, record: { lead } }));
   const items = [0, 1, 2, 3, 4].map((n) => ({ op: "create", table: "items", id: `i${n}`, record: record() }));
   for (const database of sides) {
-    await owner.db.setSchema({ database, tables, edition: 2027 });
+    await owner.db.setSchema({ database, tables });
     await owner.db.transact({ database, writes: [...teams, ...items] });
   }
   const files = { read: pick(["owner", "users", "anybody"]), write: pick(["owner", "users"]) };

@@ -9,7 +9,7 @@ const { Commons } = await import(`data:text/javascript,${encodeURIComponent(`${s
 export const owner = new Commons({ url, token, timeoutMs: 120_000 });
 const { secret } = await owner.account.createPublishableToken({ scopes: ["*"] });
 
-export const page = (options) => new Commons({ url, token: secret, edition: 2027, timeoutMs: 120_000, onWarning() {}, ...options });
+export const page = (options) => new Commons({ url, token: secret, timeoutMs: 120_000, onWarning() {}, ...options });
 
 export async function member(options) {
   const client = page(options);

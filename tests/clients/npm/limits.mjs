@@ -13,7 +13,6 @@ const { Commons } = await import(`data:text/javascript,${encodeURIComponent(sour
 const owner = { token: process.env.COMMONS_TOKEN };
 
 const PROJECT = `name = "desk"
-edition = 2027
 
 [databases.desk.tables.tickets]
 rules = { create = "true", update = "true", delete = "true" }

@@ -27,7 +27,7 @@ class Shop(contextlib.ExitStack):
         self.client = self.enter_context(Commons(urls, token=token, timeout_s=120))
         self.prices = self.client.service("shop-prices")
         folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
-        (folder / "commons.toml").write_text('name = "shop"\nedition = 2027\n')
+        (folder / "commons.toml").write_text('name = "shop"\n')
         env = {**os.environ, "COMMONS_NODE": urls[0], "COMMONS_TOKEN": token, "COMMONS_CONFIG": os.devnull}
 
         def cli(*arguments):

@@ -65,19 +65,17 @@ class ClientTest(unittest.TestCase):
         expected = ["5", "insufficient_credit ran", "{'resize': 'cat.jpg'} 1"]
         self.assertEqual(printed.getvalue().splitlines()[:3], expected)
 
-    def test_ignored_fields_are_a_warning_at_the_line_of_the_call(self):
-        with self.assertWarns(commons_client.IgnoredFieldsWarning) as caught:
-            reply = self.commons.db.batch(table="warned", writes=[{"record": {"id": "a"}, "colour": "red"}])
-        self.assertEqual(str(caught.warning), "db/Batch ignored unknown fields: writes[].colour")
-        self.assertEqual((caught.filename, reply["ids"]), (__file__, ["a"]))
+    def test_an_unknown_field_and_an_id_of_none_are_refused(self):
+        error = self.failure(self.commons.db.batch, table="refused", writes=[{"record": {"id": "a"}, "colour": "red"}])
+        self.assertEqual((error.reason, error.outcome), ("unknown_field", "not_run"))
+        self.assertEqual(self.commons.db.read(table="refused")["records"], [])
+        self.assertEqual(self.failure(self.commons.db.read, table="refused", id=None).reason, "bad_id")
 
-    def test_warnings_of_a_read_are_logged_once(self):
-        schema = {"properties": {"title": {}}, "additionalProperties": False}
-        self.commons.db.set_schema(database="typos", tables={"posts": {"schema": schema}})
+    def test_warnings_of_db_are_logged_once(self):
+        tables = {"posts": {"schema": {"properties": {"title": {"format": "email"}}}}}
         with self.assertLogs("commons_client") as caught:
-            replies = [self.commons.db.read(table="typos/posts", query="titel == 1") for _ in range(2)]
-        self.assertEqual(caught.output, [f"WARNING:commons_client:db/Read warns: {replies[1]['warnings'][0]}"])
-        self.assertEqual(commons_client.db.ReadV2Request(table="a"), {"table": "a"})
+            replies = [self.commons.db.set_schema(database="typos", tables=tables) for _ in range(2)]
+        self.assertEqual(caught.output, [f"WARNING:commons_client:db/SetSchema warns: {replies[1]['warnings'][0]}"])
 
     def test_a_call_to_a_language_model_is_not_repeated_after_a_lost_reply(self):
         self.proxy.break_after = 0

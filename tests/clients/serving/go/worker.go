@@ -21,7 +21,7 @@ type price struct {
 // connect returns a client that tries the addresses in `first` before those of the nodes.
 func connect(first ...string) *commons.Client {
 	urls := append(first, strings.Split(os.Getenv("COMMONS_URL"), ",")...)
-	client, err := commons.New(commons.Options{URLs: urls, Token: os.Getenv("COMMONS_TOKEN"), Edition: 2027})
+	client, err := commons.New(commons.Options{URLs: urls, Token: os.Getenv("COMMONS_TOKEN")})
 	if err != nil {
 		log.Fatal(err)
 	}
