@@ -79,7 +79,7 @@ export class SharedSocket {
    * @param {{ signal: AbortSignal | undefined, isRedelivered: boolean }} options `isRedelivered` says that the node
    *   delivers an item again unless it learns that the item was taken.
    */
-  async open(endpoint, body, { token, headers, signal: opening, withinMs }, { signal, isRedelivered }) {
+  async open(endpoint, body, { token, signal: opening, withinMs }, { signal, isRedelivered }) {
     const [id, inbox] = [++this.#lastId, new Inbox()];
     this.#inboxes.set(id, inbox);
     const head = JSON.stringify({ id, open: endpoint, token: token || undefined, timeout_ms: withinMs });

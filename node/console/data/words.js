@@ -100,11 +100,12 @@ export function wordQuery(words, table, sample) {
   };
   /** @type {(leaf: Leaf, text: string, key: string) => string[]} */
   const compare = ({ path, type, schema }, text, key) => {
-    const values = schema.enum ?? ("const" in schema ? [schema.const] : undefined);
-    const isAllowed = !values || values.includes(type === "number" ? Number(text) : text);
-    if (type === "number") return NUMBER.test(text) && isAllowed ? [`${path} == ${param(`n${key}`, parseAs("number", "The word", text))}`] : [];
-    // A short word would be part of many random ids by chance.
-    if (type === "id" && text.length < 8) return isAllowed ? [`${path} == ${param(`w${key}`, text)}`] : [];
+    if (type === "number") {
+      const isAllowed = NUMBER.test(text) && (schema.enum ?? [schema.const ?? Number(text)]).includes(Number(text));
+      return isAllowed ? [`${path} == ${param(`n${key}`, parseAs("number", "The word", text))}`] : [];
+    }
+    // A short word would be part of many random ids by chance. With `lower`, an integer id is compared as text too.
+    if (type === "id" && text.length < 8) return [`lower(${path}) == ${param(`w${key}`, text)}`];
     if (type === "id") return [`${path} startswith ${param(`w${key}`, text)}`];
     return type === "string" ? [`lower(${path}) contains ${param(`w${key}`, text)}`] : [];
   };
