@@ -110,8 +110,6 @@ pub struct Deploy {
     /// The memory limit of a turn (one batch of messages), up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
-    #[command(flatten)]
-    edition: crate::edition::EditionOption,
 }
 
 #[derive(Args)]
@@ -147,7 +145,6 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::Deploy(asked) => {
             let (request, spinner) = (asked.request()?, Spinner::start("deploying"));
             let client = connect().await?;
-            crate::edition::check_cluster(&client, request.get("edition")).await?;
             let reply = client.call_json("actor", "Deploy", &request).await?;
             drop(spinner);
             output::show(format, &reply, |reply| items(&reply["classes"]).map(summary).collect::<Vec<_>>().join("\n"))
@@ -229,7 +226,7 @@ impl Deploy {
     fn request(self) -> Result<Value, Failure> {
         let advice = ". An actor in Rust deploys itself when its worker starts";
         let (source, runtime) = script(&self.file, "an actor", advice)?;
-        Ok(self.edition.add_to(json!({
+        Ok(json!({
             "source": source,
             "runtime": runtime,
             "class": self.class,
@@ -237,7 +234,7 @@ impl Deploy {
             "scopes": self.scope,
             "timeout": self.timeout,
             "memory": self.memory,
-        })))
+        }))
     }
 }
 

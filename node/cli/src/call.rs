@@ -1,7 +1,6 @@
 //! `commons call SERVICE ENDPOINT …` builds a JSON request from its arguments, sends it and prints the response.
 
 use super::args::Call;
-use super::call_fields::{self, Known};
 use super::connect::ConnectArgs;
 use super::failure::Failure;
 use super::fields::Author;
@@ -16,7 +15,7 @@ use serde_json::Value;
 use std::io::Read;
 use std::process::ExitCode;
 use std::time::Duration;
-use wire::{Edition, Kind};
+use wire::Kind;
 
 /// A call whose arguments have been parsed.
 struct PreparedCall {
@@ -47,25 +46,15 @@ async fn prepare(
     format: &mut Option<Format>,
 ) -> Result<Option<PreparedCall>, Failure> {
     let (service, endpoint, author) = find(call, target).await?;
-    let stdin = std::sync::OnceLock::new();
-    let read = || {
-        let text = stdin.get_or_init(|| std::io::read_to_string(std::io::stdin().take(REQUEST_BYTES_MAX)));
-        text.as_ref().cloned().map_err(|why| std::io::Error::other(why.to_string()))
-    };
+    let read = || std::io::read_to_string(std::io::stdin().take(REQUEST_BYTES_MAX));
     let usage = |what: String| Failure::Usage(format!("{service} {}: {what}", endpoint.name));
-    let known = Known::find(&service, &endpoint.name);
-    let parse = |schema: &Value| fields::parse(schema, author, &call.rest, read);
-    // Without an edition, its fields may have any value in a JSON request, but are not valid as flags.
-    let without_edition = known.as_ref().and_then(Known::schema_without_edition).map(|schema| parse(&schema));
-    let needs_edition = matches!(without_edition, Some(Err(_)));
-    let mut given = without_edition.and_then(Result::ok).map_or_else(|| parse(&endpoint.request), Ok).map_err(usage)?;
+    let mut given = fields::parse(&endpoint.request, author, &call.rest, read).map_err(usage)?;
     if given.wants_help {
         output::line(&describe::text::endpoint(&service, &endpoint));
         return Ok(None);
     }
     for (name, value) in std::mem::take(&mut given.options) {
         match name.as_str() {
-            "strict" => call.strict = value == "true",
             "trace" => call.trace = value == "true",
             "request-id" => call.request_id = Some(value),
             "stale-ok" => call.stale_ok = value == "true",
@@ -80,30 +69,6 @@ async fn prepare(
     }
     if let Some(id) = &call.request_id {
         node_server::ingress::check_request_id(id).map_err(|error| usage(format!("--request-id: {}", error.detail)))?;
-    }
-    let mut doubt = "";
-    if let Some(known) = known.as_ref().filter(|known| known.depends_on_edition(&given)) {
-        let empty = known.keep_empty_fields(&mut given);
-        match call_fields::edition(target, &service, &given.request).await {
-            Ok(Edition::E2026) if needs_edition => {
-                return Err(usage(format!("these flags need a database of edition {}", Edition::E2027)));
-            }
-            Ok(Edition::E2026) => {}
-            // The node ignores nothing.
-            Ok(_) => return Ok(Some(PreparedCall { service, endpoint, request: given.request })),
-            Err(failure) if needs_edition => return Err(failure),
-            Err(_) => doubt = ", unless the database has edition 2027",
-        }
-        if !empty.is_empty() {
-            output::remark(&format!("ignored empty fields: {}{doubt}", empty.join(", ")));
-        }
-    }
-    let ignored = call_fields::ignored(known.as_ref(), &given, call.strict)?;
-    if !ignored.is_empty() {
-        // A package receives the whole request.
-        let verb = if author == Author::Package { "sending" } else { "ignored" };
-        let note = format!("{verb} unknown fields: {} (--strict refuses them){doubt}", ignored.join(", "));
-        output::remark(&output::one_line(&note));
     }
     Ok(Some(PreparedCall { service, endpoint, request: given.request }))
 }

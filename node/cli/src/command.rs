@@ -130,6 +130,8 @@ pub enum Command {
         #[arg(long, value_name = "ACCOUNT")]
         account: Option<String>,
     },
+    /// Check what an upgrade will change, or show what it has changed
+    Upgrade(super::upgrade::Upgrade),
     /// Truncate a single node's damaged log, and report what is lost
     Repair(Repair),
     /// Make a new cluster from one survivor after most nodes are lost

@@ -17,7 +17,7 @@ pub fn warnings(holder: &str, scopes: &[String]) -> Vec<String> {
     let allowed: Vec<_> = all.filter(|endpoint| !endpoint.internal && scopes_allow(scopes, endpoint).is_ok()).collect();
     let warning = |risk: Risk| {
         let risky = allowed.iter().filter(|endpoint| risk.applies_to(endpoint));
-        let mut names: BTreeSet<_> = risky.clone().map(|it| format!("{}.{}", it.service, it.public_name())).collect();
+        let mut names: BTreeSet<_> = risky.clone().map(|it| format!("{}.{}", it.service, it.name)).collect();
         let services: BTreeSet<_> = risky.map(|endpoint| endpoint.service.to_string()).collect();
         if names.len() > ENDPOINTS_SHOWN && services.len() > 1 {
             names = services;

@@ -7,17 +7,13 @@ use node_server::ingress::catalogue::did_you_mean;
 use serde_json::{Map, Value};
 use std::ffi::OsString;
 use wire::coerce::{Coercer, FieldInfo, Origin, merge};
-use wire::{Format, exact};
+use wire::exact;
 
 /// The arguments that follow the endpoint's name.
 #[derive(Debug, Default, PartialEq)]
 pub struct Given {
-    /// The request to send. It keeps its unknown fields, so that the node can refuse them for a strict token.
+    /// The request to send. It keeps its unknown fields and its nulls, so that the node can refuse them.
     pub request: Value,
-    /// The request before its values were converted to the types of their fields.
-    pub raw: Value,
-    /// The paths of the fields that the schema does not have.
-    pub unknown: Vec<String>,
     /// Options of `commons call` itself. A field of the same name takes precedence.
     pub options: Vec<(String, String)>,
     pub wants_help: bool,
@@ -28,7 +24,7 @@ const OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca", "outp
 /// The options that choose the node and the token.
 const CONNECTION_OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca"];
 /// The options that may appear among the fields and take no value.
-const SWITCHES: &[&str] = &["stale-ok", "strict", "trace"];
+const SWITCHES: &[&str] = &["stale-ok", "trace"];
 
 /// Inserts `--` before the first field if it has the name of an option. Otherwise clap would take the `--token` of
 /// `call user VerifyEmail --token …` as the global option, and would answer `--help` itself.
@@ -43,8 +39,7 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
             return wire::installation::is_name(wanted).then_some(());
         };
         let endpoint = service.endpoints().find(|endpoint| three[1].eq_ignore_ascii_case(endpoint.name))?;
-        let versions = service.versions(endpoint.public_name())?;
-        find(&Coercer::of(&(versions.newest().request)()).fields(), name).map(|_| ())
+        find(&Coercer::of(&(endpoint.request)()).fields(), name).map(|_| ())
     };
     let is_option = |word: &OsString| word.as_encoded_bytes().starts_with(b"-");
     let takes_value = |word: &OsString| word == "-o" || OPTIONS.iter().any(|name| *word == *format!("--{name}"));
@@ -169,22 +164,22 @@ pub fn parse(
     }
     if author == Author::Package {
         given.request = merge(json.unwrap_or_else(|| Map::new().into()), described::typed(schema, flags.into()));
-        given.unknown = described::unknown_fields(schema, &given.request);
         return Ok(given);
     }
     let json_flags = take_json_flags(&mut flags, &fields);
-    (given.request, given.raw) = (Map::new().into(), Map::new().into());
+    let mut raw = Value::from(Map::new());
+    given.request = raw.clone();
     // Later parts override earlier ones.
     for (mut part, origin, prefix) in [
         (json.unwrap_or_else(|| Map::new().into()), Origin::Json, ""),
         (json_flags.into(), Origin::Json, "--"),
         (flags.into(), Origin::Text, "--"),
     ] {
-        exact::restrict(&mut part, &coercer, Format::V4);
+        exact::restrict(&mut part, &coercer);
         let typed = coercer.coerce_partial(part.clone(), origin).map_err(|error| format!("{prefix}{error}"))?;
-        (given.request, given.raw) = (merge(given.request, typed), merge(given.raw, part));
+        (given.request, raw) = (merge(given.request, typed), merge(raw, part));
     }
-    restore_unknown(&mut given.request, &given.raw, "", &mut given.unknown);
+    restore_dropped(&mut given.request, &raw);
     Ok(given)
 }
 
@@ -216,29 +211,21 @@ fn take_json_flags(flags: &mut Map<String, Value>, fields: &[FieldInfo]) -> Map<
     parsed
 }
 
-/// Copies the fields of `raw` that the conversion dropped back into `request`, and adds their paths to `paths`.
-fn restore_unknown(request: &mut Value, raw: &Value, path: &str, paths: &mut Vec<String>) {
+/// Copies the fields of `raw` that the conversion dropped back into `request`: unknown ones, nulls, and second spellings.
+fn restore_dropped(request: &mut Value, raw: &Value) {
     match (request, raw) {
         (Value::Object(request), Value::Object(raw)) => {
-            for (name, value) in raw.iter().filter(|(_, value)| !value.is_null()) {
-                let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
-                let known = match request.contains_key(name) {
-                    true => request.get_mut(name),
-                    false => request.iter_mut().find(|(known, _)| is_same_name(known, name)).map(|(_, known)| known),
-                };
-                if let Some(known) = known {
-                    restore_unknown(known, value, &path, paths);
-                    continue;
-                }
-                request.insert(name.clone(), value.clone());
-                if !paths.contains(&path) {
-                    paths.push(path);
+            for (name, value) in raw {
+                let is_its_spelling =
+                    |known: &str| known == name || (is_same_name(known, name) && !raw.contains_key(known));
+                match request.iter_mut().find(|(known, _)| is_its_spelling(known)) {
+                    Some((_, known)) => restore_dropped(known, value),
+                    None => drop(request.insert(name.clone(), value.clone())),
                 }
             }
         }
         (Value::Array(request), Value::Array(raw)) => {
-            let path = format!("{path}[]");
-            request.iter_mut().zip(raw).for_each(|(item, raw)| restore_unknown(item, raw, &path, paths));
+            request.iter_mut().zip(raw).for_each(|(item, raw)| restore_dropped(item, raw));
         }
         _ => {}
     }
@@ -258,7 +245,7 @@ fn path_in_outline(mut outline: &Value, flag: &str) -> Vec<String> {
 }
 
 /// Compares names without regard to case, hyphens and underscores.
-pub fn is_same_name(one: &str, other: &str) -> bool {
+fn is_same_name(one: &str, other: &str) -> bool {
     let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
     plain(one) == plain(other)
 }
@@ -342,11 +329,11 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_sent_and_listed() {
+    fn unknown_fields_and_nulls_are_sent() {
         let got = given(&[r#"{"sessionId":"s","colour":1}"#, "--part", r#"{"n":"1","m":2}"#]).unwrap();
         assert_eq!(got.request, json!({"session_id": "s", "colour": 1, "part": {"n": 1, "m": 2}}));
-        assert_eq!(got.unknown, ["colour", "part.m"]);
-        assert_eq!(given(&["--part.m", "2"]).unwrap().unknown, ["part.m"]);
+        assert_eq!(request(&["--part.m", "2"]), json!({"part": {"m": "2"}}));
+        assert_eq!(request(&[r#"{"id":null}"#]), json!({"id": null}));
     }
 
     #[test]
@@ -354,7 +341,7 @@ mod tests {
         let schema = (Endpoint::of::<services::db::ReadRequest>().request)();
         for argument in [r#"{"order_by":"n"}"#, "--order_by=n", "--order-by=n"] {
             let got = parse(&schema, Author::BuiltIn, &[argument.into()], || Ok(String::new())).unwrap();
-            assert_eq!((got.request, got.unknown), (json!({"orderBy": "n"}), vec![]), "{argument}");
+            assert_eq!(got.request, json!({"orderBy": "n"}), "{argument}");
         }
     }
 
@@ -370,7 +357,7 @@ mod tests {
 
     #[test]
     fn near_takes_a_text_or_a_vector() {
-        let schema = (Endpoint::of::<services::db::SearchV2Request>().request)();
+        let schema = (Endpoint::of::<services::db::SearchRequest>().request)();
         for (value, expected) in [("some text", json!("some text")), ("[1,2]", json!([1, 2]))] {
             let got = parse(&schema, Author::BuiltIn, &["--near".into(), value.into()], || Ok(String::new())).unwrap();
             assert_eq!(got.request["near"], expected);

@@ -39,13 +39,13 @@ pub fn write(folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// See [`go_types::Widens`]. `db` checks its fields by the edition of the data, so its table does not declare them.
+/// See [`go_types::Widens`].
 fn widens(service: &str, field: &str) -> bool {
     let endpoints = linked::services().iter().filter(|it| it.name() == service).flat_map(|it| it.endpoints());
     let mut properties = endpoints.flat_map(|endpoint| endpoint.properties());
     properties.any(|property| match property {
         Property::NeverEmpty(name) | Property::NeverOmitted(name) => name == field,
-        Property::HasTables => ["id", "if_version", "where"].contains(&field),
+        Property::Targets(targets) => targets.iter().any(|(name, _)| *name == field),
         _ => false,
     })
 }

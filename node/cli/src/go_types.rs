@@ -11,7 +11,7 @@ const RESERVED: &str = "break case chan commons const context continue default d
 const INITIALISMS: [&str; 9] = ["api", "html", "http", "id", "ip", "json", "sql", "ttl", "url"];
 
 /// Tells whether leaving out a field of a service's requests widens a call. Such a field becomes a pointer, because Go
-/// would otherwise leave out an empty value, and the node could not report it.
+/// would otherwise leave out an empty value, and the node could not refuse it.
 pub type Widens<'a> = &'a dyn Fn(&str, &str) -> bool;
 
 /// Returns the path and the text of each package's file.
@@ -78,7 +78,7 @@ impl<'a> Package<'a> {
     }
 
     fn declaration(&self, name: &str, schema: &Value) -> String {
-        let head = format!("\n{}type {}", comment(text(&schema["description"]), ""), self.type_name(name));
+        let head = format!("\n{}type {}", comment(text(&schema["description"]), ""), identifier(name));
         if !is_struct(schema) {
             return format!("{head} = {}\n", self.type_of(schema));
         }
@@ -102,18 +102,9 @@ impl<'a> Package<'a> {
         format!("{head} struct {{\n{fields}}}\n")
     }
 
-    /// Leaves out the version of an extended type, so that programs still compile after its next extension. Only a type
-    /// that is still in use beside a newer version gets a number.
-    fn type_name(&self, name: &str) -> String {
-        let (plain, version) = split_version(name);
-        let has_newer =
-            self.schemas.keys().map(|other| split_version(other)).any(|(other, its)| other == plain && its > version);
-        identifier(&if has_newer { format!("{plain}V{version}") } else { plain })
-    }
-
     fn type_of(&self, schema: &Value) -> String {
         if let Some(name) = referred(schema) {
-            return self.type_name(name);
+            return identifier(name);
         }
         let mut kinds: Vec<&str> = match &schema["type"] {
             Value::Array(kinds) => kinds.iter().map(text).collect(),
@@ -157,16 +148,6 @@ fn is_collection(kind: &str) -> bool {
 /// Returns a type that can be nil.
 fn pointer(kind: String) -> String {
     if kind.starts_with('*') || kind == "any" || is_collection(&kind) { kind } else { format!("*{kind}") }
-}
-
-/// Turns `ReadV3Request` into `ReadRequest` and 3.
-fn split_version(name: &str) -> (String, u32) {
-    let found = name.match_indices('V').find_map(|(at, _)| {
-        let rest = name[at + 1..].trim_start_matches(|c: char| c.is_ascii_digit());
-        let version = name[at + 1..name.len() - rest.len()].parse().ok()?;
-        Some((format!("{}{rest}", &name[..at]), version))
-    });
-    found.unwrap_or_else(|| (name.into(), 1))
 }
 
 /// Turns `user_id` into `UserID`.

@@ -10,7 +10,6 @@ mod args;
 mod backups;
 mod bundle;
 mod call;
-mod call_fields;
 mod clients;
 mod command;
 mod complete;
@@ -24,7 +23,6 @@ mod data_files;
 mod describe;
 pub mod dev;
 mod docs;
-mod edition;
 mod env;
 mod exposure;
 mod failure;
@@ -64,6 +62,7 @@ mod stops;
 mod table;
 #[cfg(test)]
 mod testing;
+mod upgrade;
 mod vcard_photos;
 mod watch;
 mod workflow;
@@ -145,6 +144,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Backup(verb) => on_runtime(backups::run(&target, verb, format)),
         Command::Restore(asked) => on_runtime(backups::restore(&target, &asked, format)),
         Command::Resume { account } => on_runtime(backups::resume(&target, account, format)),
+        Command::Upgrade(asked) => on_runtime(upgrade::run(&target, &asked, format)),
         Command::Repair(repair) => serve::repair(&repair.data),
         Command::Recover(asked) => recover::run(&asked),
         Command::Docs { words } => docs::run(&words),

@@ -26,6 +26,8 @@ pub struct Linked {
     pub open_sqlite: Option<file::Open>,
     /// Returns the data sets that the services can use.
     pub data_sets: fn() -> Vec<&'static DataSet>,
+    /// Migrates the state that a push has saved for a rollback before format 8.
+    pub upgrade_saved_release: Option<fn(&mut serde_json::Value)>,
     /// The commit that the binary was built from, if it is known. It ends in `-dirty` if the sources differed from it.
     pub commit: Option<&'static str>,
 }
@@ -66,6 +68,10 @@ pub fn data_sets() -> Vec<&'static DataSet> {
     (linked().data_sets)()
 }
 
+pub fn saved_release_upgrade() -> Option<fn(&mut serde_json::Value)> {
+    linked().upgrade_saved_release
+}
+
 fn linked() -> &'static Linked {
     #[cfg(test)]
     register(Linked {
@@ -75,6 +81,7 @@ fn linked() -> &'static Linked {
         sql_engine: None,
         open_sqlite: None,
         data_sets: services::data_sets,
+        upgrade_saved_release: None,
         commit: None,
     });
     LINKED.get().expect("`main` registers the services first")

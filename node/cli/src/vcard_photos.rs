@@ -6,7 +6,7 @@
 use std::io::{self, BufRead};
 
 /// The request type whose files may be shortened.
-pub const REQUEST: &str = "ImportV2Request";
+pub const REQUEST: &str = "ImportRequest";
 
 /// Copies `file` with its embedded photos shortened, and stops early once the result has more than `bytes_max` bytes.
 pub fn shorten(file: impl BufRead, bytes_max: u64) -> io::Result<Vec<u8>> {

@@ -155,8 +155,6 @@ pub struct Deploy {
     /// The memory limit, up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
-    #[command(flatten)]
-    edition: crate::edition::EditionOption,
 }
 
 #[derive(Args)]
@@ -177,7 +175,6 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::Deploy(asked) => {
             let (request, spinner) = (asked.request()?, Spinner::start("deploying"));
             let client = connect().await?;
-            crate::edition::check_cluster(&client, request.get("edition")).await?;
             let reply = client.call_json("workflow", "Deploy", &request).await?;
             drop(spinner);
             output::warnings(&reply);
@@ -207,10 +204,6 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             output::show(if format == Format::Table { Format::Json } else { format }, &result, table::show)
         }
         Verb::Cancel { run, undo } => {
-            // An older node would ignore the field, and end the run without undoing anything.
-            if undo && ask("Status", run.with(json!({}))).await?["cancelling"].is_null() {
-                return Err(Failure::Run("--undo needs a newer release on the node".into()));
-            }
             output::show(format, &ask("Cancel", run.with(json!({ "undo": undo }))).await?, |reply| {
                 let outlook = match reply["status"].as_str() {
                     Some("running") => " until it has undone its steps",
@@ -323,7 +316,7 @@ impl Deploy {
             "memory": self.memory,
         });
         self.trigger.fields().for_each(|(field, value)| request[field] = value);
-        Ok(self.edition.add_to(request))
+        Ok(request)
     }
 }
 

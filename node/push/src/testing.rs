@@ -37,6 +37,11 @@ impl Toolchain for InMemory {
     fn archive(&self, _: &Path) -> Result<Vec<u8>, String> {
         archive::pack(&Files::from([("index.html".into(), b"<p>".into())])).map_err(|why| why.detail())
     }
+
+    fn upgrade_saved_release(&self, saved: &mut serde_json::Value) -> Result<()> {
+        migrations::upgrade_saved_release(saved);
+        Ok(())
+    }
 }
 
 pub fn parse(text: &str) -> File {

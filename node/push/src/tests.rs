@@ -111,7 +111,10 @@ fn unknown_keys_and_duplicate_entry_names_are_reported() {
         ("\n[function.a]", "2: function: unknown key; did you mean \"functions\"?"),
         ("[functions.abc]\n\nscope = []", "3: functions.abc.scope: unknown key; did you mean \"scopes\"?"),
         ("[topics.a]\ngroups = 1", "2: topics.a.groups: must be a table, as in [topics.NAME.groups.NAME]"),
-        ("[tables.a-b]\n[tables.A_B]", "2: tables.A_B: another entry has the same name in a different spelling"),
+        (
+            "[databases.a-b]\n[databases.A_B]",
+            "2: databases.A_B: another entry has the same name in a different spelling",
+        ),
         ("name = 1", "1: name: must be a text of at most 64 bytes"),
     ] {
         let found = Project::outline(&TOOLS, &parse(text)).mistakes;

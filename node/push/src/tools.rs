@@ -2,16 +2,19 @@
 
 use crate::document::Object;
 use crate::error::Result;
-use crate::model::edition;
 use crate::model::kind::{Keys, Kind};
 use crate::model::project::Script;
 use crate::model::spec::Spec;
 use node_server::ingress::Catalogue;
 use sdk::Service;
 use sdk::describe::{Field, field};
+use serde_json::Value;
 use service_support_guest::engine::SharedEngine;
 use std::path::Path;
 use std::sync::OnceLock;
+
+/// The key that a push adds to code. No entry of a file has it.
+const RELEASE: &str = "release";
 
 /// The binary's services, script engine and bundler.
 pub trait Toolchain: Send + Sync {
@@ -28,6 +31,9 @@ pub trait Toolchain: Send + Sync {
 
     /// Packs the folder of an app as `app.Upload` takes it.
     fn archive(&self, folder: &Path) -> Result<Vec<u8>, String>;
+
+    /// Migrates the state that a push has saved for a rollback before format 8.
+    fn upgrade_saved_release(&self, saved: &mut Value) -> Result<()>;
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -56,12 +62,12 @@ impl Tools {
             Keys::Listed(keys) => keys.into(),
             Keys::OfRequest { except, more } => {
                 let fields = self.request_fields(kind).iter().map(|field| field.name.as_str());
-                let own = fields.filter(|name| !except.contains(name) && !edition::KEYS.contains(name));
+                let own = fields.filter(|name| !except.contains(name) && *name != RELEASE);
                 own.chain(more.iter().copied()).collect()
             }
             Keys::InsideRequest => {
                 let fields = self.request_fields(kind).iter().flat_map(|all| &all.fields);
-                fields.map(|field| field.name.as_str()).filter(|name| !edition::KEYS.contains(name)).collect()
+                fields.map(|field| field.name.as_str()).collect()
             }
         };
         names.into_iter().map(String::from).collect()
@@ -70,18 +76,17 @@ impl Tools {
     /// Picks the keys of an entry from a service's reply, in the order of [`Tools::keys`].
     pub(crate) fn spec_in(&self, kind: Kind, mut reply: Object) -> Spec {
         let mut keys = self.keys(kind);
-        keys.extend(edition::KEYS.into_iter().filter(|_| kind.has_edition()).map(String::from));
+        keys.extend(kind.has_code().then(|| RELEASE.to_string()));
         Spec::new(kind, keys.iter().filter_map(|key| reply.remove_entry(key)).collect())
     }
 
-    /// Returns the fields of the newest version of the request that sets an entry.
+    /// Returns the fields of the request that sets an entry.
     fn request_fields(&self, kind: Kind) -> &[Field] {
         self.request_fields[kind as usize].get_or_init(|| {
             let (service, name) = kind.endpoints()[0].split_once('.').unwrap_or_default();
-            let endpoints =
-                self.chain.services().iter().filter(|one| one.name() == service).flat_map(Service::endpoints);
-            let newest = endpoints.filter(|one| one.public_name() == name).last();
-            newest.map(|endpoint| field::of(&(endpoint.request)())).unwrap_or_default()
+            let service = self.chain.services().iter().find(|one| one.name() == service);
+            let endpoint = service.and_then(|service| service.public_endpoint(name));
+            endpoint.map(|endpoint| field::of(&(endpoint.request)())).unwrap_or_default()
         })
     }
 

@@ -36,8 +36,6 @@ pub struct Deploy {
     /// What the app's code may call, such as db or wallet:Debit; may be repeated [default: none]
     #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
     scope: Vec<String>,
-    #[command(flatten)]
-    edition: crate::edition::EditionOption,
 }
 
 /// A deployment whose files have been read.
@@ -58,7 +56,7 @@ impl Deploy {
             "env_vars": self.env.into_iter().collect::<Value>(),
             "scopes": self.scope,
         });
-        Ok(Prepared { request: self.edition.add_to(request), archive })
+        Ok(Prepared { request: request, archive })
     }
 }
 
@@ -78,7 +76,6 @@ impl Prepared {
 
     /// Returns the app once it is running.
     async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
-        crate::edition::check_cluster(client, self.request.get("edition")).await?;
         let name = text(&self.request, "name");
         if let Some(archive) = &self.archive {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());

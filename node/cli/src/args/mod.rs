@@ -310,9 +310,6 @@ pub struct Call {
     /// Trace the call, and print the command that shows the trace on stderr
     #[arg(long)]
     pub trace: bool,
-    /// Refuse the request if it has any unknown field, instead of ignoring the harmless ones
-    #[arg(long)]
-    pub strict: bool,
     /// The service, such as wallet
     pub service: String,
     /// The endpoint, such as Credit

@@ -104,8 +104,8 @@ fn as_services(interfaces: &BTreeMap<String, Interface>) -> Vec<Described> {
 
 async fn interfaces(target: &ConnectArgs) -> Result<BTreeMap<String, Interface>, Failure> {
     let reply = match target.connect().await?.call_json("package", "Describe", &json!({})).await {
-        // The cluster has no packages yet, or the token is an end user's.
-        Err(client::Error::Answered(error)) if matches!(error.code, 403 | 404) || error.reason == "upgrade_pending" => {
+        // The node has no service `package`, or the token is an end user's.
+        Err(client::Error::Answered(error)) if matches!(error.code, 403 | 404) => {
             return Ok(BTreeMap::new());
         }
         reply => reply?,

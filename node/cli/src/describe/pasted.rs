@@ -29,7 +29,7 @@ fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
     else {
         panic!("{} is not a call", example.cli);
     };
-    assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.public_name()));
+    assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.name));
     let given =
         fields::parse(&(endpoint.request)(), fields::Author::BuiltIn, &call.rest, || panic!("no example reads stdin"))
             .expect(&example.cli);
@@ -39,7 +39,7 @@ fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
 
 fn check_curl(endpoint: &Endpoint, example: &DescribedExample) {
     let words = words(&example.curl);
-    let url = format!("localhost:8080/v1/{}/{}", endpoint.service, endpoint.public_name());
+    let url = format!("localhost:8080/v1/{}/{}", endpoint.service, endpoint.name);
     assert_eq!(words[..5], ["curl", &url, "-H", "Content-Type: application/json", "-d"]);
     let body = serde_json::from_str(&words[5]).expect(&example.curl);
     assert_eq!((read(endpoint, body), words.len()), (read(endpoint, example.request.clone()), 6), "{}", example.curl);
@@ -50,8 +50,7 @@ fn check(services: &[Service]) -> usize {
     for described in describe(services) {
         let service = services.iter().find(|service| service.name() == described.name).expect("the service exists");
         for operation in &described.endpoints {
-            let versions = service.versions(&operation.name).expect("the endpoint exists");
-            let endpoint = versions.newest();
+            let endpoint = service.public_endpoint(&operation.name).expect("the endpoint exists");
             for example in &operation.examples {
                 check_command(endpoint, example);
                 check_curl(endpoint, example);

@@ -25,11 +25,9 @@ use service_support_guest::visit::{self, Part, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
-use wire::Edition;
 use wire::endpoint::{decode, encode};
 use wire::error::{Source, reasons};
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
 use wire::{Bytes, Outcome};
 
 /// How long one attempt may take, and for how long a call is retried.
@@ -84,14 +82,12 @@ pub struct Client {
     pub world: World,
     /// The scopes of the end users' publishable token.
     pub publishable: Arc<[String]>,
-    /// The edition of the end users' pages.
-    pub edition: Edition,
 }
 
 impl Client {
     /// Returns a client that makes no calls as end users.
     pub fn owner(world: &World) -> Client {
-        Client { world: world.clone(), publishable: Arc::default(), edition: Edition::default() }
+        Client { world: world.clone(), publishable: Arc::default() }
     }
 
     /// Runs a caller as a task of its own, until it has its answer or `leaves`.
@@ -181,8 +177,7 @@ impl Client {
     pub async fn ask(&self, endpoint: &str, body: Value) -> Result<Value> {
         let (service, endpoint) = endpoint.rsplit_once('.').unwrap_or_default();
         let request = Request { service: service.into(), endpoint: endpoint.into(), body, ..Request::default() };
-        let request =
-            simulated::Request { strictness: Strictness::Lenient, ..self.entering(request, None, RequestId::None) };
+        let request = self.entering(request, None, RequestId::None);
         node_server::ingress::json::parse(&self.attempt(request).await?)
     }
 
@@ -204,16 +199,12 @@ impl Client {
     }
 
     fn entering(&self, request: Request, user: Option<EndUser>, request_id: RequestId) -> simulated::Request {
-        let edition = if user.is_some() { self.edition } else { Edition::default() };
         simulated::Request {
             account: LOCAL.into(),
             scopes: if user.is_some() { self.publishable.to_vec() } else { vec!["admin".into()] },
             user,
             depth: 0,
-            // Refuse unknown fields, because a misspelt field would make a test check something that its author did not
-            // mean.
-            strictness: Strictness::Strict,
-            sender: Sender { edition, release: None },
+            sender: Sender::default(),
             json: request.json(),
             service: request.service,
             endpoint: request.endpoint,

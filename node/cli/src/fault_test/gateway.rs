@@ -21,7 +21,6 @@ use service_support_guest::gateway::{Gateway, GuestCall, Pieces, SharedGateway};
 use std::sync::Arc;
 use wire::Outcome;
 use wire::error::reasons::NO_LEADER;
-use wire::unknown::Strictness;
 
 impl World {
     /// Gives the services the engine and the gateway that they need to run guests (user code, such as functions).
@@ -33,23 +32,8 @@ impl World {
         self
     }
 
-    /// Returns the fields of a call that its endpoint does not have, if there are any.
-    fn unknown_fields(&self, call: &GuestCall) -> Option<Vec<String>> {
-        let found = self.program.catalogue.built_in(&call.service, &call.endpoint)?;
-        let compile = || self.program.services.get(found.endpoint.service)?.versions(found.endpoint.name);
-        let mut schemas = lock(&self.program.schemas);
-        let schema = schemas.entry(found.id.clone()).or_insert_with(compile).as_ref()?;
-        let ignored = schema.unknown_fields(&serde_json::from_str(&call.json).ok()?, Strictness::Lenient);
-        ignored.ok().filter(|fields| !fields.is_empty())
-    }
-
     /// Makes a call, unless its service has an outage. A write during which one begins may still take effect.
-    async fn call_unless_down(
-        &self,
-        request: simulated::Request,
-        writes: bool,
-        ignored: &mut Vec<String>,
-    ) -> Result<String> {
+    async fn call_unless_down(&self, request: simulated::Request, writes: bool) -> Result<String> {
         let (service, now) = (super::client::built_in(&request.service).to_lowercase(), self.executor.now());
         let error = NO_LEADER.refuse(format!("{service} has no quorum (an injected fault)")).retry_after_ms(1000);
         let (down, until) = lock(&self.outage).clone();
@@ -57,7 +41,7 @@ impl World {
             return Err(error);
         }
         if !self.strikes(Fault::Outage) {
-            return simulated::call_and_report(&self.program.catalogue, self, request, ignored).await;
+            return simulated::call(&self.program.catalogue, self, request).await;
         }
         let time = self.chance().outage();
         self.note_fault(&format!("calls of {service} fail for {:.1} s", time.as_secs_f64()));
@@ -65,17 +49,12 @@ impl World {
         if !writes || self.chance().random.random_bool(0.5) {
             return Err(error);
         }
-        let reply = simulated::call_and_report(&self.program.catalogue, self, request, ignored).await;
+        let reply = simulated::call(&self.program.catalogue, self, request).await;
         self.note(&format!("  the call has run, but its reply is lost: {}", timeline::result(&reply)));
         Err(error.with_outcome(Outcome::Unknown))
     }
 
-    fn send_call(
-        &self,
-        user: Option<Arc<EndUser>>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
+    fn send_call(&self, user: Option<Arc<EndUser>>, call: GuestCall) -> BoxFuture<'static, Result<String>> {
         let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
         let prefix = self.prefix(&call.account);
         let line = format!("  {prefix}{} calls {name} {}", call.guest, quote(&call.json));
@@ -84,28 +63,25 @@ impl World {
             // The name of a package's `main` is followed by that of the endpoint.
             self.may_redeploy(&format!("{prefix}{service}"), guest.split('/').next().unwrap_or(guest));
         }
-        let request = self.request_of(sender, call);
+        let request = self.request_of(call);
         Box::pin(async move {
-            let mut ignored = vec![];
             // The node itself makes this call for each environment variable that names a secret, so it gets no faults
             // and no line in the timeline.
             if name == "secret.Get" && user.is_none() {
-                let reply = simulated::call_and_report(&world.program.catalogue, &world, request, &mut ignored).await;
-                return (reply, ignored);
+                return simulated::call(&world.program.catalogue, &world, request).await;
             }
             world.travel(|| format!("a call of {name}")).await;
             let reply = match world.for_user(user, request).await {
-                Ok(request) => world.call_unless_down(request, writes, &mut ignored).await,
+                Ok(request) => world.call_unless_down(request, writes).await,
                 Err(error) => Err(error),
             };
-            let remark = if ignored.is_empty() { String::new() } else { format!(" (ignored: {})", ignored.join(", ")) };
-            world.note(&format!("{line}{remark} -> {}", timeline::result(&reply)));
+            world.note(&format!("{line} -> {}", timeline::result(&reply)));
             // Inject a crash only after a write, because a crash after a read is no different from one before it.
             if writes {
                 world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
             }
             world.hop().await;
-            (reply, ignored)
+            reply
         })
     }
 
@@ -115,17 +91,15 @@ impl World {
         Ok(simulated::Request { user: Some(Client::owner(self).confirm(&user).await?), ..request })
     }
 
-    fn request_of(&self, sender: Sender, call: GuestCall) -> simulated::Request {
-        let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, .. } = call;
+    fn request_of(&self, call: GuestCall) -> simulated::Request {
+        let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, release, .. } = call;
         let (request_id, now) = (simulated::guest_request_id(&request_id), self.instant());
-        let (user, strictness) = (None, Strictness::Lenient);
         simulated::Request {
             account: account.into(),
             scopes,
-            user,
+            user: None,
             depth,
-            strictness,
-            sender,
+            sender: Sender { release },
             service,
             endpoint,
             json,
@@ -138,38 +112,20 @@ impl World {
 
 impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
-        let calling = self.call_as(Sender::default(), call);
-        Box::pin(async { calling.await.0 })
+        self.send_call(None, call)
     }
 
-    fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
-        self.send_call(None, sender, call)
-    }
-
-    fn call_for(
-        &self,
-        user: Arc<EndUser>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
-        self.send_call(Some(user), sender, call)
-    }
-
-    fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
-        self.unknown_fields(call).unwrap_or_default()
+    fn call_for(&self, user: Arc<EndUser>, call: GuestCall) -> BoxFuture<'static, Result<String>> {
+        self.send_call(Some(user), call)
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
-        self.stream_as(Sender::default(), call)
-    }
-
-    fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
-        let (world, request) = (self.clone(), self.request_of(sender, call));
+        let (world, request) = (self.clone(), self.request_of(call));
         Box::pin(async move { simulated::stream(&world.program.catalogue, &world, request).await })
     }
 
-    fn stream_for(&self, user: Arc<EndUser>, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
-        let (world, request) = (self.clone(), self.request_of(sender, call));
+    fn stream_for(&self, user: Arc<EndUser>, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
+        let (world, request) = (self.clone(), self.request_of(call));
         Box::pin(
             async move { Client::owner(&world).stream_in_session(world.for_user(Some(user), request).await?).await },
         )

@@ -28,9 +28,7 @@ impl Dispatch for AtOnce {
 /// Refuses the calls whose effect on timers and rows is not simulated.
 pub fn check_simulated(call: &Call) -> Result<()> {
     match (call.endpoint.service, call.endpoint.name) {
-        (SERVICE, "Remove" | "Erase") if call.endpoint.since >= wire::Format::V6 => {
-            Err(NO_SUCH_ENDPOINT.refuse("packages cannot be removed or erased in a test"))
-        }
+        (SERVICE, "Remove" | "Erase") => Err(NO_SUCH_ENDPOINT.refuse("packages cannot be removed or erased in a test")),
         _ => Ok(()),
     }
 }

@@ -59,12 +59,6 @@ impl World {
             return self.retain(&call).await.map(|reply| Answer::Reply(reply.into()));
         }
         let run = self.find(&call.endpoint)?;
-        if let Some(((claim, run), key)) = rules::claim_of(&self.program.services[call.endpoint.service], &call)
-            && let Err(error) = self.command(claim, key, run).await
-            && !rules::is_claimed(&error)
-        {
-            return Err(error);
-        }
         let reply = match run {
             Run::Command(run) => {
                 let key = (call.endpoint.key_of)(&call.body)?;

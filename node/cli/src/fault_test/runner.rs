@@ -84,15 +84,13 @@ impl Runner {
         let services = services.into_iter().chain([node_server::accounts::service()]);
         let services = services.map(|service| (service.name(), Arc::new(service))).collect();
         let (engine, runtime) = (adapters::engine()?, node_push::runtime()?);
-        let has_model = project.has_model();
-        let program =
-            Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime, has_model });
+        let program = Arc::new(Program { services, catalogue, engine, runtime });
         Ok(Runner { program, project, timeout, is_strict, loaded: BTreeMap::new() })
     }
 
     fn start(&self, snapshot: Snapshot, chance: Chance) -> Client {
         let world = World::start(&self.program, snapshot, chance).with_guests();
-        Client { world, publishable: self.project.publishable().into(), edition: self.project.edition() }
+        Client { world, publishable: self.project.publishable().into() }
     }
 
     /// Runs the harness in a simulated cluster, which is then stopped. The inner error means that the test itself
@@ -173,8 +171,7 @@ impl Runner {
     ) -> Result<Verdict, Failure> {
         let endpoints = self.program.services.values().flat_map(|service| service.endpoints());
         let streams = endpoints.filter(|endpoint| endpoint.kind == wire::Kind::Stream && !endpoint.internal);
-        let streams: Vec<_> =
-            streams.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.public_name())).collect();
+        let streams: Vec<_> = streams.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.name)).collect();
         let run = |seed, calm: &Points| {
             let client = self.start(snapshot.clone(), Chance::new(seed, calm));
             client.world.chance().is_strict = self.is_strict;

@@ -8,7 +8,6 @@ use super::world::World;
 use crate::function::text;
 use sdk::Result;
 use serde_json::{Value, json};
-use service_support_guest::edition::Rules;
 
 const PAGE: u32 = 1000;
 
@@ -119,12 +118,6 @@ impl Survey {
         Ok(())
     }
 
-    /// Returns whether a failed call of a class counts as a failure. Released tests pass despite such calls.
-    async fn reports_calls(&self, class: &str) -> bool {
-        let described = self.ask("actor.Describe", json!({ "class": class })).await.unwrap_or_default();
-        Rules::of(described["class"]["edition"].as_i64().unwrap_or(0) as i32).refuses_losses
-    }
-
     async fn actors(&self) -> Result<()> {
         let identity = ["class", "key", "dead_letters", "updated"];
         for actor in self.news("actor.List", json!({ "dead_letters": true }), "actors", &identity).await? {
@@ -139,7 +132,7 @@ impl Survey {
                         &class,
                         &error,
                     );
-                } else if self.reports_calls(&class).await {
+                } else {
                     self.add(format!("the call {method} of {class} {key} is a dead letter: {error}"), &class, &error);
                 }
             }

@@ -18,7 +18,6 @@ use std::ops::Deref;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
-use wire::extension::Versions;
 
 /// The clock starts at 2030-01-01T00:00:00Z.
 const START: Time = wire::Rfc3339(1_893_456_000 * SECOND_NS);
@@ -43,13 +42,9 @@ const TIMER_POLL: Duration = Duration::from_millis(5);
 pub struct Program {
     pub services: BTreeMap<&'static str, Arc<Service>>,
     pub catalogue: Catalogue,
-    /// The compiled schemas of the endpoints that guests have called, by their ids.
-    pub schemas: Mutex<BTreeMap<String, Option<Versions>>>,
     pub engine: SharedEngine,
     /// The runtime on which the engine talks to its process.
     pub runtime: Arc<tokio::runtime::Runtime>,
-    /// Whether the [stand-in](super::model) answers `ai`.
-    pub has_model: bool,
 }
 
 /// The state from which a run starts.
@@ -121,7 +116,7 @@ impl World {
             executor: Executor::new(now),
             shards: Mutex::new(Shards::new(stored)),
             timeline: Mutex::default(),
-            resources: Mutex::new(if program.has_model { super::model::resources() } else { Resources::default() }),
+            resources: Mutex::new(super::model::resources()),
             stamps: Stamps::default(),
             code: Mutex::new(code),
             guests: AtomicUsize::new(0),

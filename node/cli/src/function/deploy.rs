@@ -50,7 +50,7 @@ pub struct Deploy {
     /// Turn its public URL off
     #[arg(long, conflicts_with = "public")]
     private: bool,
-    /// Turn its public URL on; under edition 2027, a function with a topic or a schedule has none without this
+    /// Turn its public URL on; a function with a topic or a schedule has none without this
     #[arg(long)]
     public: bool,
     /// Let end users who are signed in call it through the API
@@ -71,8 +71,6 @@ pub struct Deploy {
     /// The memory limit of a call, up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
-    #[command(flatten)]
-    edition: crate::edition::EditionOption,
 }
 
 /// A deployment whose file has been read.
@@ -144,7 +142,6 @@ impl Deploy {
             ("respond_early", json!((self.respond_early || self.no_respond_early).then_some(self.respond_early))),
             ("timeout", json!(self.timeout)),
             ("memory", json!(self.memory)),
-            ("edition", json!(self.edition.year())),
         ];
         let given = fields.into_iter().filter(|(_, value)| !value.is_null()).chain(self.trigger.fields());
         Ok(Prepared { request: given.map(|(field, value)| (field.into(), value)).collect(), upload })
@@ -165,7 +162,6 @@ impl Prepared {
 
     /// Returns the function once it has compiled.
     async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
-        crate::edition::check_cluster(client, self.request.get("edition")).await?;
         let name = self.request["name"].clone();
         if let Some(code) = &self.upload {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());
@@ -177,8 +173,8 @@ impl Prepared {
         }
         let request = Value::Object(self.request);
         let mut creation = request.clone();
-        // `Deploy` cannot tell `private: false` from a field that is left out. Nodes without editions lack `public`.
-        if request["private"] == false && !request["edition"].is_null() {
+        // `Deploy` cannot tell `private: false` from a field that is left out.
+        if request["private"] == false {
             creation["public"] = true.into();
         }
         let mut expects_url = false;

@@ -43,6 +43,12 @@ impl Toolchain for ThisBinary {
     fn archive(&self, folder: &Path) -> Result<Vec<u8>, String> {
         app::pack::archive(folder)
     }
+
+    fn upgrade_saved_release(&self, saved: &mut Value) -> Result<(), Error> {
+        let missing = || Error::Run("this build cannot read a release from before format 8".into());
+        linked::saved_release_upgrade().ok_or_else(missing)?(saved);
+        Ok(())
+    }
 }
 
 /// Returns the engine that runs scripts on this machine.

@@ -14,7 +14,7 @@ use node_server::described;
 use serde_json::{Value, json};
 use service_package::{Declaration, Grant};
 use std::collections::BTreeMap;
-use wire::{Edition, JsonObject};
+use wire::JsonObject;
 
 const SUFFIXES: [&str; 3] = ["Request", "Response", "Reason"];
 
@@ -35,8 +35,6 @@ pub struct EndpointTypes {
     needs: Option<Vec<String>>,
     /// The members of `Handlers` for the declared triggers.
     triggers: String,
-    /// Whether `asUser` is optional, because a package of edition 2026 may call its handlers with only `{ user }`.
-    is_as_user_optional: bool,
 }
 
 impl EndpointTypes {
@@ -49,7 +47,6 @@ impl EndpointTypes {
             api.map(|api| (file.root.api.name.cloned(), api))
         };
         let mut all = EndpointTypes { own: own.as_ref().map(|(name, _)| name.clone()), ..EndpointTypes::default() };
-        all.is_as_user_optional = file.is_package() && *file.root.edition == Edition::E2026;
         for (installation, package) in Package::installed(&TOOLS, file)?.into_iter().chain(own) {
             let start =
                 if all.own.as_ref() == Some(&installation) { String::new() } else { pascal_case(&installation) };
@@ -115,11 +112,8 @@ impl EndpointTypes {
                 out += &format!("export type {prefix}Response = {};\n", root_type(&declared.response, None));
                 out += &format!("export type {prefix}Reason = {};\n", type_of(&reasons));
                 let (about, method) = (comment(&declared.summary), method_name(name));
-                let (stream, handler) = match (declared.stream, self.is_as_user_optional) {
-                    (true, _) => ("; stream: true", "StreamHandler"),
-                    (false, true) => ("", "Handler"),
-                    (false, false) => ("", "EndpointHandler"),
-                };
+                let (stream, handler) =
+                    if declared.stream { ("; stream: true", "StreamHandler") } else { ("", "EndpointHandler") };
                 let received = root_type(&declared.request, Some(Defaults::Filled));
                 let worker =
                     if *has_workers { format!("; name: \"{name}\"; received: {received}") } else { String::new() };

@@ -7,7 +7,6 @@ use clap::{Args, ValueEnum};
 use node_push::model::archive::Files;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use wire::Edition;
 
 macro_rules! react_files {
     ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("template/react/", $path, ".txt")))),*] };
@@ -46,16 +45,6 @@ const SERVICE: &[(&str, &str)] = &[
 ];
 /// Every template has this file.
 const README: (&str, &str) = ("README.md", include_str!("template/README.md.txt"));
-const ABOUT_EDITIONS: &str = "\
-# The edition selects safe defaults: a table with properties admits no other fields, times are compared as times,
-# and a call with a misspelt field is refused.
-";
-const STRICT: &str = "\
-# `strict` refuses a slightly misspelt field, and with `schema.additionalProperties = false` every undeclared one.
-[databases.DATABASE]
-strict = true
-
-";
 /// The allowed lengths of a project's name. The minimum is that of an app's name, and the maximum leaves room to append
 /// a table's name.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
@@ -78,14 +67,11 @@ pub struct Init {
     /// The kind of project
     #[arg(long, value_name = "NAME", default_value = "plain")]
     template: Template,
-    /// The project's edition; 2026 has the defaults of release 0.1.3, and also runs on its nodes
-    #[arg(long, value_name = "YEAR", default_value_t = Edition::NEWEST)]
-    edition: Edition,
 }
 
 pub fn run(asked: &Init) -> Result<()> {
     let path = asked.folder.canonicalize().unwrap_or(asked.folder.clone());
-    let mut files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template, asked.edition);
+    let mut files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template);
     // A new repository often has a README already, which is no reason to refuse the folder.
     if asked.folder.join(README.0).symlink_metadata().is_ok() {
         files.remove(Path::new(README.0));
@@ -114,13 +100,13 @@ fn write_react(asked: &Init, files: &Files) -> Result<()> {
 }
 
 /// Returns the project for a folder of this name.
-pub fn files(folder: &str, template: Template, edition: Edition) -> Files {
+pub fn files(folder: &str, template: Template) -> Files {
     let words = folder.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("-").to_lowercase();
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
     let api = format!("{}-api", name[..name.len().min(NAME_CHARS.end() - "-api".len())].trim_end_matches('-'));
     let fill = |text: &str| {
-        let text = text.replace("DEFAULTS\n\n", &defaults(template, edition)).replace("API_NAME", &api);
+        let text = text.replace("API_NAME", &api);
         text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"))
     };
     let files = match template {
@@ -129,15 +115,6 @@ pub fn files(folder: &str, template: Template, edition: Edition) -> Files {
         Template::Service => SERVICE,
     };
     files.iter().chain([&README]).map(|(path, text)| (path.into(), fill(text).into())).collect()
-}
-
-/// Returns the paragraph of `commons.toml` that chooses the safest defaults of an edition.
-fn defaults(template: Template, edition: Edition) -> String {
-    match (edition, template) {
-        (Edition::E2026, Template::Service) => String::new(),
-        (Edition::E2026, _) => STRICT.into(),
-        _ => format!("{ABOUT_EDITIONS}edition = {edition}\n\n"),
-    }
 }
 
 #[cfg(test)]
@@ -151,12 +128,11 @@ mod tests {
     fn a_folder_of_any_name_gives_a_valid_project() {
         for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
             for template in [Template::Plain, Template::React, Template::Service] {
-                for edition in [Edition::E2026, Edition::E2027] {
-                    let content = &files(folder, template, edition)[Path::new("commons.toml")];
-                    let file = File::parse(Path::new(""), str::from_utf8(content).unwrap()).unwrap();
-                    let project = Project::outline(&TOOLS, &file);
-                    assert_eq!((project.name.as_str(), *file.root.edition, project.mistakes), (name, edition, vec![]));
-                }
+                let content = &files(folder, template)[Path::new("commons.toml")];
+                let file = File::parse(Path::new(""), str::from_utf8(content).unwrap()).unwrap();
+                let project = Project::outline(&TOOLS, &file);
+                assert_eq!((project.name.as_str(), project.mistakes), (name, vec![]));
+                assert!(file.root.edition.is_absent());
             }
         }
     }

@@ -37,7 +37,7 @@ pub struct Push {
     /// It also repeats the conversions that the restore of a database has undone.
     #[arg(long)]
     rerun: bool,
-    /// Push despite an old checkout, another environment, a dropped field that may still be needed, code that may get outdated records, pinned runs of older code, or values that a new edition refuses
+    /// Push despite an old checkout, another environment, a dropped field that may still be needed, code that may get outdated records, pinned runs of older code, values that do not fit a new type, or a rule that may admit other records
     #[arg(long)]
     force: bool,
     /// What a returning trigger does with the events that have waited for it since a rollback or a failed push

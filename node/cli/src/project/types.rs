@@ -17,12 +17,6 @@ use node_push::model::project::Definition;
 use serde_json::{Value, json};
 use service_support_query::field_types::{self, TableTypes};
 use std::path::PathBuf;
-use wire::Edition;
-
-/// The member that actors have since edition 2027.
-const ACTOR_CLEAR: &str = "    /** Ends this actor. The open signature lets a class have its own `clear`. */
-    protected clear(...none: never[]): unknown;
-";
 
 #[derive(Args)]
 pub struct Types {
@@ -67,7 +61,6 @@ struct Table {
 }
 
 pub struct Project {
-    edition: Edition,
     tables: Vec<Table>,
     /// The name of each class of actors, and its file.
     actors: Vec<(String, String)>,
@@ -82,13 +75,8 @@ impl Project {
         if let Some(mistake) = outline.mistakes.first() {
             return Err(Failure::Usage(mistake.to_string()));
         }
-        let mut project = Project {
-            edition: *file.root.edition,
-            tables: vec![],
-            actors: vec![],
-            workflows: vec![],
-            endpoints: EndpointTypes::default(),
-        };
+        let mut project =
+            Project { tables: vec![], actors: vec![], workflows: vec![], endpoints: EndpointTypes::default() };
         for Definition { kind, name, path, spec, .. } in outline.entries {
             let code = name.first().cloned().zip(spec.code().file.typed().cloned());
             match kind {
@@ -101,7 +89,6 @@ impl Project {
                         project.add(&format!("{}/", path[1]), table, definition, &types[table]);
                     }
                 }
-                Kind::Table => project.add("", &path[1], spec.table(), &TableTypes::default()),
                 Kind::Actor => project.actors.extend(code),
                 Kind::Workflow => project.workflows.extend(code),
                 _ => {}
@@ -227,13 +214,10 @@ impl Project {
             for field in &table.integer_ids {
                 new["properties"][field] = json!({ "anyOf": [{ "type": "integer" }, schema["properties"][field]] });
             }
-            let has_edition = self.edition > Edition::E2026 && name.contains('/');
-            let edition = if has_edition { format!("; edition: {}", self.edition) } else { String::new() };
             let new = object(&new, open.into_iter().collect(), true);
             out += &format!("\n/** A record of `{name}`. */\nexport type {type_name} = {read};\n");
             out += &format!("\n/** What a new record of `{name}` is given. */\nexport type New{type_name} = {new};\n");
-            tables +=
-                &format!("    {}: {{ record: {type_name}; create: New{type_name}{edition}{vector} }};\n", json!(name));
+            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name}{vector} }};\n", json!(name));
         }
         out += &format!("\ndeclare module \"commons-client\" {{\n  interface Tables {{\n{tables}  }}\n");
         out += &exports("Actors", "", &self.actors);
@@ -241,10 +225,8 @@ impl Project {
         out += "}\n";
         out += &self.endpoints.typescript();
         let can_refuse = !self.actors.is_empty() || !self.workflows.is_empty() || self.endpoints.has_handlers();
-        let members = if self.edition > Edition::E2026 { ACTOR_CLEAR } else { "" };
-        let actor = include_str!("actor.d.ts.txt").replace("MEMBERS_OF_EDITION", members);
         let globals = [
-            if self.actors.is_empty() { "" } else { &actor },
+            if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
             if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
             if can_refuse { include_str!("refusal.d.ts.txt") } else { "" },
             client,

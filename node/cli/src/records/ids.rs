@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 const COMBINED_CELLS_MAX: usize = 4;
 
 pub const COMPARED_AS_TEXT: &str = "warning: the ids are integers, but they and the references to them compare as text, so 99 \
-    comes after 412. Under edition 2027, `schema.properties.id.type = \"integer\"` compares them as numbers";
+    comes after 412. In a database, `schema.properties.id.type = \"integer\"` compares them as numbers";
 
 /// Returns whether the file gives a record an id that is an integer in its shortest form.
 pub fn is_integer(record: &Record) -> bool {

@@ -13,7 +13,6 @@ use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, Write};
-use wire::Edition;
 
 /// Up to this many rows are created in the order of the file. A longer file has several batches in flight.
 const ORDERED_ROWS_MAX: u64 = 10_000;
@@ -31,7 +30,7 @@ pub struct Import {
     /// Set the file's fields in records that are already there, instead of skipping them
     #[arg(long)]
     update: bool,
-    /// Also create what has been deleted since an earlier import, which edition 2027 skips
+    /// Also create what has been deleted since an earlier import
     #[arg(long)]
     pub restore_deleted: bool,
 }
@@ -40,23 +39,14 @@ impl Import {
     pub fn op(&self) -> &'static str {
         if self.update { "upsert" } else { "create" }
     }
-
-    /// Returns whether deleted records come back into a database of this edition.
-    pub fn restores_deleted(&self, of_database: Edition) -> bool {
-        self.restore_deleted || self.source.edition.unwrap_or(of_database) < Edition::E2027
-    }
 }
 
 pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
-    let Definitions { tables, own, edition } = super::definitions(client, &asked.table).await?;
-    let (op, restores_deleted) = (asked.op(), asked.restores_deleted(edition));
+    let Definitions { tables, own } = super::definitions(client, &asked.table).await?;
+    let (op, restores_deleted) = (asked.op(), asked.restore_deleted);
     let Import { table, source, update, .. } = asked;
-    let database = match table.split_once('/') {
-        _ if edition.max(source.edition.unwrap_or_default()) < Edition::E2027 => None,
-        Some((database, _)) => Some(database),
-        None => return Err(Failure::Usage(format!("edition 2027 needs a table of a database, such as shop/{table}"))),
-    };
-    let fields = Fields::of(&own, source.map.clone()).in_edition(edition);
+    let database = table.split_once('/').map(|(database, _)| database);
+    let fields = Fields::of(&own, source.map.clone());
     let (Batches { rows, keys, mut receiver }, mut progress) =
         batches::read(source, fields.clone(), has_records(client, &table).await?)?;
     let cycles = Cycles::new(client, &table, &tables, &fields, keys);
@@ -113,7 +103,7 @@ struct Writer<'a> {
     client: &'a Client,
     table: &'a str,
     op: &'static str,
-    /// The table's database, if the rows go to `db.Import`. Edition 2026 uses `db.Batch`.
+    /// The table's database, whose rows go to `db.Import`. Those of a standalone table go to `db.Batch`.
     database: Option<&'a str>,
     restores_deleted: bool,
 }

@@ -21,7 +21,6 @@ use clap::Subcommand;
 use client::Client;
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
-use wire::Edition;
 
 #[derive(Subcommand)]
 pub enum DbVerb {
@@ -71,7 +70,6 @@ struct Definitions {
     tables: Value,
     /// The table's own definition. Its `renamed` also has the names that are no longer declared.
     own: Value,
-    edition: Edition,
 }
 
 async fn definitions(client: &Client, table: &str) -> Result<Definitions, Failure> {
@@ -85,17 +83,9 @@ async fn definitions(client: &Client, table: &str) -> Result<Definitions, Failur
             for (old, current) in described["retired"][normalized(name)].as_object().into_iter().flatten() {
                 own["renamed"][old] = current.clone();
             }
-            Ok(Definitions { tables, own, edition: edition_of(&described)? })
+            Ok(Definitions { tables, own })
         }
         None => Err(Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))),
-    }
-}
-
-/// Returns the edition of a project or of a described database.
-fn edition_of(object: &Value) -> Result<Edition, Failure> {
-    match &object["edition"] {
-        year if year.is_null() || *year == 0 => Ok(Edition::E2026),
-        year => serde_json::from_value(year.clone()).map_err(|why| Failure::Usage(format!("edition: {why}"))),
     }
 }
 

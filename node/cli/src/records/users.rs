@@ -92,7 +92,7 @@ fn columns() -> Value {
     let schema =
         |kind: &str| if kind == "date-time" { json!({ "format": kind }) } else { json!({ "type": [kind, "null"] }) };
     let properties = COLUMNS.iter().flat_map(|(kind, names)| names.iter().map(|name| (name.to_string(), schema(kind))));
-    json!({ "schema": { "properties": properties.collect::<Map<_, _>>() } })
+    json!({ "schema": { "properties": properties.collect::<Map<_, _>>(), "additionalProperties": true } })
 }
 
 /// Turns a row into a user of `user.Import`, and adds the columns that it has no use for to `unused`.

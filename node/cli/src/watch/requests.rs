@@ -140,7 +140,7 @@ async fn follow(
     mut unreachable: Vec<u64>,
     format: Format,
 ) -> Result<(), Failure> {
-    // A node derives `at` from its clock for each reply, so it is not part of the key. Older releases give no span.
+    // A node derives `at` from its clock for each reply, so it is not part of the key.
     let key = |call: &RecentCall| (call.node, call.span.clone(), call.duration_us);
     let mut seen: BTreeMap<_, Rfc3339> = earlier.iter().map(|call| (key(call), call.at)).collect();
     let mut polls = interval(POLL_EVERY);

@@ -224,10 +224,6 @@ impl Writer {
         Route { deadline: Some(deadline), ..self.route.clone() }
     }
 
-    pub fn with_deadline(&self, deadline: Duration) -> Writer {
-        Writer(Reader { route: self.route_within(deadline), ..self.0.clone() })
-    }
-
     pub fn with_request_id(&self, id: &str) -> Writer {
         Writer(Reader { route: Route { request_id: Some(id.into()), ..self.route.clone() }, ..self.0.clone() })
     }

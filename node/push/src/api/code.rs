@@ -70,7 +70,7 @@ pub const DESCRIBE_WORKFLOW: Query<ByName, DescribedCode> = query("workflow.Desc
 pub const PINS: Query<ByName, Pins> = query("workflow.Describe");
 pub const WORKFLOW_BACKLOG: Query<ByName, Backlog> = query("workflow.Backlog");
 pub const RUNS: Listing<ListRuns, WorkflowRun> = listing("workflow.List", "runs");
-pub const DEPLOY_WORKFLOW: Command<Both<ByName, Deploy>, DeployedWorkflows> = command("workflow.Deploy");
+pub const DEPLOY_WORKFLOW: Command<Both<ByName, Deploy>> = command("workflow.Deploy");
 pub const DELETE_WORKFLOW: Command<ByName> = command("workflow.DeleteWorkflow");
 
 pub const READ_COPY: Query<CopyPath, FileReply> = query("file.Read");
@@ -190,14 +190,6 @@ pub enum RunStatus {
 pub struct WorkflowRun {
     pub id: String,
     pub created: String,
-    #[serde(default)]
-    pub version: u64,
-}
-
-#[derive(Deserialize)]
-pub struct DeployedWorkflows {
-    #[serde(default)]
-    pub warnings: Vec<String>,
 }
 
 #[derive(Deserialize)]

@@ -1,11 +1,11 @@
 //! The endpoints of `db`.
 
 use super::endpoint::{
-    Both, ByDatabase, ByField, ByName, ByRelease, ByTable, Command, Cursor, Listing, Nothing, Query, Warnings, command,
-    listing, query,
+    Both, ByDatabase, ByName, ByRelease, ByTable, Command, Cursor, Listing, Nothing, Query, Warnings, command, listing,
+    query,
 };
-use crate::document::{Field, Object};
-use crate::model::database::{Database, Index, Rules};
+use crate::document::Object;
+use crate::model::database::Database;
 use crate::model::live::{Count, DatabaseState, TableState};
 use crate::model::migration::{Address, ConversionStatus, Converted};
 use serde::{Deserialize, Serialize};
@@ -17,46 +17,19 @@ pub const EXPORT_DATABASE: Query<Both<ByDatabase, Cursor>, Records> = query("db.
 pub const SET_SCHEMA: Command<Both<ByDatabase, Database>, Warnings> = command("db.SetSchema");
 
 pub const LIST_TABLES: Listing<Nothing, String> = listing("db.ListTables", "tables");
-pub const DESCRIBE_TABLE: Query<ByTable, Both<TableState, TableLimits>> = query("db.DescribeTable");
-pub const READ_RULES: Query<ByTable, Rules> = query("db.ReadRules");
-pub const READ: Query<ReadRecords, Records> = query("db.Read");
+pub const DESCRIBE_TABLE: Query<ByTable, TableState> = query("db.DescribeTable");
 pub const COUNT: Query<CountRecords, Counted> = query("db.Count");
-pub const SET_RULES: Command<Both<ByTable, Rules>, Warnings> = command("db.SetRules");
-pub const CONFIGURE_TABLE: Command<Both<ByTable, TableLimits>> = command("db.ConfigureTable");
-pub const CONFIGURE_SEARCH: Command<Both<ByTable, SearchedFields>> = command("db.ConfigureSearch");
-pub const CREATE_INDEX: Command<Both<ByTable, Index>> = command("db.CreateIndex");
-pub const DROP_INDEX: Command<Both<ByTable, ByField>> = command("db.DropIndex");
 
 pub const READ_CONVERSION: Query<ReadConversion, ConversionPage> = query("db.ReadConversion");
 pub const CONVERT: Command<Convert, Taken> = command("db.Convert");
 pub const ADMIT: Command<Both<Convert, ByRelease>> = command("db.Convert");
 pub const RECORD_MIGRATION: Command<Both<ByDatabase, ByName>> = command("db.RecordMigration");
 
-#[derive(Serialize, Deserialize)]
-pub struct TableLimits {
-    pub split_rows: Field<i64>,
-    pub max_rows: Field<i64>,
-    pub scan_rows: Field<i64>,
-}
-
-#[derive(Serialize)]
-pub struct SearchedFields {
-    pub fields: Field<Vec<String>>,
-}
-
-#[derive(Serialize)]
-pub struct ReadRecords {
-    pub table: String,
-    pub limit: u32,
-    pub cursor: String,
-}
-
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct Records {
     pub records: Vec<Value>,
     pub cursor: String,
-    /// Only an export has the table and the ids.
     pub table: String,
     pub ids: Vec<String>,
 }

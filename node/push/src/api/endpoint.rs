@@ -66,7 +66,6 @@ macro_rules! names {
 names! {
     ByClass { class }
     ByDatabase { database }
-    ByField { field }
     ById { id }
     ByIndex { index }
     ByKey { key }

@@ -49,8 +49,6 @@ pub struct Groups {
 pub struct GroupState {
     pub name: String,
     pub lag: Count,
-    /// The first release has no dead letters.
-    #[serde(default)]
     pub dead_letters: Count,
     pub consumers: Count,
     #[serde(default)]

@@ -1,7 +1,6 @@
 //! The endpoints that a push calls, with the fields that it sends and reads.
 //!
-//! The services' own types are not used, for three reasons. A request must not have fields that an older node lacks. A
-//! reply must be read whichever release has sent it. And a binary need not compile every service that it can push to.
+//! The services' own types are not used, because a binary need not compile every service that it can push to.
 
 pub mod calls;
 pub mod code;

@@ -15,8 +15,6 @@ pub struct Identity {
     pub(crate) account: String,
     pub(crate) token: String,
     pub(crate) scopes: Vec<String>,
-    /// The newest edition that every node knows. It is absent until format 7 is active.
-    pub(crate) newest_edition: Option<i32>,
 }
 
 #[derive(Serialize, Deserialize)]

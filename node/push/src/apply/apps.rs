@@ -16,7 +16,7 @@ use crate::model::step::Entry;
 use sdk::blob::PIECE_BYTES;
 use serde::Serialize;
 
-/// The content of `commons.json`, apart from the edition and the release.
+/// The content of `commons.json`, apart from the release.
 #[derive(Serialize)]
 struct ClientConfig<'a> {
     nodes: &'a Option<Vec<String>>,
@@ -87,7 +87,7 @@ fn with_client(api: &Writer, entry: &mut Entry, request: &Code, plain: &[u8]) ->
         // The cluster's public URL can be read only from an existing app, so a new app is deployed first.
         (None, None) => deploy::run(api, Kind::App, name, request, Some(plain))?.public_nodes(),
     };
-    let options = Code { edition: app.edition.clone(), release: app.release.clone(), ..Code::default() };
+    let options = Code { release: app.release.clone(), ..Code::default() };
     let config = to_json(&Both(ClientConfig { nodes: &nodes, token: &entry.note.memo.token }, &options));
     if let Some(nodes) = nodes {
         entry.note.memo.nodes.set(nodes);

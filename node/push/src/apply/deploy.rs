@@ -6,7 +6,6 @@ use crate::api::endpoint::Both;
 use crate::document::Field;
 use crate::error::{Error, Result};
 use crate::fetch::deployed;
-use crate::model::edition;
 use crate::model::kind::Kind;
 use crate::model::live::{Deployment, DeploymentStatus};
 use crate::model::spec::Code;
@@ -27,7 +26,6 @@ pub fn request(entry: &Entry) -> Code {
     }
     add_trigger_settings(&mut code, old, new);
     add_change(&mut code.limit, &old.limit, &new.limit);
-    edition::replace(&mut code.edition, &old.edition);
     // Ask for `none` explicitly, because code that is deployed without scopes gets those of the token that pushes it.
     let names_none = |given: &Value| given.as_array().is_some_and(|all| !all.iter().any(Value::is_string));
     if code.scopes.is_empty() && code.scopes.mistyped().is_none_or(names_none) {
@@ -66,7 +64,7 @@ pub fn run(api: &Writer, kind: Kind, name: &str, code: &Code, upload: Option<&[u
         }
     }
     let mut creation = request.clone();
-    creation.public = code.is_private_by_default(*code.edition) && !*code.private;
+    creation.public = code.has_trigger() && !*code.private;
     match api.write(endpoints().create, Both(name.into(), creation)) {
         Err(error) if error.has_reason("already_exists") => {
             api.write(endpoints().update, Both(name.into(), request))?
@@ -93,10 +91,7 @@ pub fn function(api: &Writer, entry: &mut Entry) -> Result<()> {
         return switch(api, entry, version);
     }
     let mut request = request(entry);
-    // A cluster that knows editions also knows this field.
-    if request.edition.is_given() {
-        request.file.set(entry.file.clone());
-    }
+    request.file.set(entry.file.clone());
     entry.url = run(api, entry.kind, &entry.name[0], &request, entry.upload.as_deref())?.url;
     Ok(())
 }

@@ -9,7 +9,6 @@ use crate::api::{code, package};
 use crate::document::to_json;
 use crate::error::{Result, invalid};
 use crate::fetch;
-use crate::model::edition;
 use crate::model::kind::Kind;
 use crate::model::notes::Stored;
 use crate::model::spec::SearchIndex;
@@ -39,7 +38,8 @@ pub fn apply(api: &Writer, step: &mut Step) -> Result<()> {
         }
     }
     let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
-    entry.note.is_applied &= step.action != Action::Leave || entry.note.seen == seen;
+    let is_unchanged = entry.live.as_ref().map_or(entry.note.seen.is_empty(), |live| live.is_seen_in(&entry.note));
+    entry.note.is_applied &= step.action != Action::Leave || is_unchanged;
     (entry.note.seen, entry.note.inputs, entry.note.declared) = (seen, step.inputs.clone(), step.declared.clone());
     if step.stored.as_ref() == Some(&entry.note) { Ok(()) } else { store::note(api, &entry.note) }
 }
@@ -48,14 +48,12 @@ pub fn apply(api: &Writer, step: &mut Step) -> Result<()> {
 pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
     match entry.kind {
         Kind::Database => tables::set_database(api, entry),
-        Kind::Table => tables::set_standalone(api, entry),
         Kind::Search => search_index(api, entry),
         Kind::Files | Kind::Images => file_rules(api, entry),
         Kind::Group => group(api, entry),
         Kind::Mail => api.write(settings::SET_MAIL, Both(entry.id(), entry.spec.clone())).map(drop),
         Kind::SignIn => {
-            let mut options = entry.spec.sign_in().clone();
-            edition::replace(&mut options.edition, &entry.old().sign_in().edition);
+            let options = entry.spec.sign_in().clone();
             api.write(settings::SET_SIGN_IN, SignInOptions { options }).map(drop)
         }
         Kind::Provider => api.write(settings::SET_PROVIDER, Both(entry.id(), entry.spec.provider().clone())).map(drop),
@@ -64,11 +62,7 @@ pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::Api => installation::set_api(api, entry),
         Kind::Function => deploy::function(api, entry),
         Kind::Actor => api.write(code::DEPLOY_CLASS, Both(entry.id(), deploy::request(entry).into())).map(drop),
-        Kind::Workflow => {
-            let deployed = api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), deploy::request(entry).into()))?;
-            entry.warnings.extend(deployed.warnings);
-            Ok(())
-        }
+        Kind::Workflow => api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), deploy::request(entry).into())).map(drop),
         Kind::App => apps::set(api, entry),
         Kind::Domains => apps::set_domains(api, entry),
         Kind::Schedule => schedule(api, entry),
@@ -86,7 +80,6 @@ fn remove(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::App => apps::remove(api, entry),
         Kind::Schedule => api.write(settings::DELETE_JOB, entry.id()).map(drop),
         Kind::Database
-        | Kind::Table
         | Kind::Search
         | Kind::Files
         | Kind::Images

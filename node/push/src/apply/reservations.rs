@@ -10,11 +10,6 @@ use crate::model::step::Step;
 use crate::plan::triggers::{gained, lost, new_group, old_group, predecessor, resumes};
 use crate::report::Report;
 use crate::review::backlog;
-use std::time::Duration;
-use wire::error::reasons::UPGRADE_PENDING;
-
-/// A reservation is tried briefly at first, because the client repeats it until its deadline during an upgrade.
-const FIRST_DEADLINE: Duration = Duration::from_secs(3);
 
 /// Ends the reservations that are not `wanted`, because the code that stays may do the work for their events.
 pub fn cancel(api: &Writer, reservations: &[Reservation], wanted: &[Reservation]) -> Result<()> {
@@ -55,25 +50,21 @@ pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<
         if let Some(why) = try_reserve(api, topic, &old_group(old), request)? {
             report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
         } else {
-            backlog::warn_of_collection(api, report, steps, old);
+            backlog::warn_of_collection(report, steps, old);
         }
     }
     Ok(())
 }
 
-/// Calls `event.ReserveTrigger`, and returns the reason if it is not offered.
+/// Calls `event.ReserveTrigger`, and returns the reason if it is not allowed.
 fn try_reserve(api: &Writer, topic: &str, group: &str, request: Reserve) -> Result<Option<String>> {
-    let call = |api: &Writer| match api.write(event::RESERVE_TRIGGER, Both(ByGroup::new(topic, group), request.clone()))
-    {
-        Err(why) if is_not_offered(&why) => Ok(Some(why.detail())),
+    match api.write(event::RESERVE_TRIGGER, Both(ByGroup::new(topic, group), request)) {
+        Err(why) if is_not_allowed(&why) => Ok(Some(why.detail())),
         result => result.map(|_| None),
-    };
-    call(&api.with_deadline(FIRST_DEADLINE)).or_else(|_| call(api))
+    }
 }
 
-/// Returns whether the token, the account's quota or the cluster's release does not allow a call. A push that worked
-/// before there were reservations must still work then.
-fn is_not_offered(why: &Error) -> bool {
-    let Some(error) = why.answer() else { return false };
-    error.code < 500 || error.code == 507 || error.is(&UPGRADE_PENDING)
+/// Returns whether the token or the account's quota does not allow a call. A push can go on without a reservation.
+fn is_not_allowed(why: &Error) -> bool {
+    why.answer().is_some_and(|error| error.code < 500 || error.code == 507)
 }

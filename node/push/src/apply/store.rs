@@ -38,7 +38,10 @@ pub fn history(api: &Writer, releases: &mut History) -> Result<()> {
 /// Stores the state before the release, unless it is too large.
 pub fn earlier(api: &Writer, release: &mut Release, earlier: &Earlier) -> Result<()> {
     let mut encoder = GzEncoder::new(vec![], Compression::default());
-    let packed = encoder.write_all(to_json(earlier).as_bytes()).and_then(|()| encoder.finish());
+    let mut saved = to_value(earlier);
+    // Without its format, a saved release is read as one from before format 8.
+    saved["format"] = 8.into();
+    let packed = encoder.write_all(saved.to_string().as_bytes()).and_then(|()| encoder.finish());
     let packed = packed.map_err(|why| Error::Run(why.to_string()))?;
     let pieces = packed.chunks(history::PIECE_BYTES);
     release.earlier = (pieces.len() <= history::PIECES_MAX).then(|| (digest(&packed)[..16].into(), pieces.len()));

@@ -10,7 +10,6 @@ use crate::document::{Object, to_value};
 use crate::error::Result;
 use crate::fetch::{self, stored};
 use crate::model::archive::Files;
-use crate::model::edition::{self, Policy};
 use crate::model::file::{self, dotted};
 use crate::model::kind::Kind;
 use crate::model::live::WORKER;
@@ -37,7 +36,9 @@ impl Account {
         }
         let kinds = Kind::ALL.into_iter().filter(|kind| !is_denied || !needs_scope(kind.id()));
         let mut entries = read(api, kinds.collect(), &notes, &empty, &mut files)?;
-        let edition = take_edition(&mut entries, &mut warnings);
+        for name in fetch::tables::indexed_standalone(api)? {
+            warnings.push(format!("the indexes of {name} are left out, because a project has no standalone tables"));
+        }
         for entry in &mut entries {
             if entry.is_installation() {
                 add_package(api, entry, &notes, &empty, &mut files)?;
@@ -55,35 +56,9 @@ impl Account {
         }
         let triggers = pull_triggers::take(&mut entries, &mut files);
         let endpoints = pull_package::take_api(&mut entries, &triggers, &mut warnings);
-        files.insert(file::NAME.into(), (text + &edition + &endpoints + &sections(entries)).into());
+        files.insert(file::NAME.into(), (text + &endpoints + &sections(entries)).into());
         Ok((files, warnings))
     }
-}
-
-/// Takes the editions out of the entries, and returns the line that gives the file their newest one. Pushed entries
-/// take precedence over others.
-fn take_edition(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> String {
-    let stored = entries.iter().filter(|entry| entry.kind.has_edition());
-    let (_, chosen) = stored.map(|entry| (entry.note.is_applied, entry.spec.edition())).max().unwrap_or_default();
-    for entry in entries.iter_mut().filter(|entry| entry.kind.has_edition()) {
-        let own = entry.spec.edition();
-        if own != chosen {
-            entry.warnings.push(format!("it has edition {own}, but a push of this file gives it {chosen}"));
-        }
-        if let (Kind::Function, Spec::Code(code)) = (entry.kind, &mut entry.spec)
-            && code.is_private_by_default(chosen)
-        {
-            code.private.or_set(false);
-        }
-        let mut keys = entry.spec.to_object();
-        keys.retain(|key, _| !edition::KEYS.contains(&key.as_str()));
-        entry.spec = Spec::new(entry.kind, keys);
-    }
-    for table in entries.extract_if(.., |it| it.kind == Kind::Table && Policy::of(chosen).refuses_standalone_tables) {
-        warnings
-            .push(format!("{} is left out, because edition {chosen} has no standalone tables", dotted(&table.path)));
-    }
-    edition::key(chosen).typed().map(|year| format!("edition = {year}\n")).unwrap_or_default()
 }
 
 fn lacks_package_scope(api: &Reader) -> bool {
@@ -95,7 +70,6 @@ fn add_package(api: &Reader, entry: &mut Entry, notes: &[Note], empty: &Reader, 
     let (inside, mut own) = (api.inside(&entry.name[0]), Files::new());
     let kinds = Kind::ALL.into_iter().filter(|kind| PACKAGE_KEYS.contains(&kind.path()[0])).collect();
     let mut inner = read(&inside, kinds, &stored::notes::<Note>(&inside)?, empty, &mut own)?;
-    let edition = take_edition(&mut inner, &mut entry.warnings);
     for Entry { path, warnings, .. } in &inner {
         entry.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", dotted(path))));
     }
@@ -103,7 +77,7 @@ fn add_package(api: &Reader, entry: &mut Entry, notes: &[Note], empty: &Reader, 
     let triggers = pull_triggers::take(&mut inner, &mut own);
     let start = pull_package::split(entry, &note.cloned().unwrap_or_default().declared, &mut inner);
     let start = start + &pull_package::trigger_sections("", &triggers);
-    own.insert(file::NAME.into(), (edition + &start + &sections(inner)).trim_start().into());
+    own.insert(file::NAME.into(), (start + &sections(inner)).trim_start().into());
     let folder = Path::new(file::SERVICES).join(&entry.name[0]);
     files.extend(own.into_iter().map(|(path, content)| (folder.join(path), content)));
     Ok(())
@@ -113,33 +87,28 @@ fn add_package(api: &Reader, entry: &mut Entry, notes: &[Note], empty: &Reader, 
 fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &mut Files) -> Result<Vec<Entry>> {
     let mut entries = vec![];
     for kind in kinds {
-        let lives = match fetch::entries::list(api, kind).and_then(|names| fetch::entries::several(api, kind, &names)) {
-            // The cluster runs an earlier release, which does not support this kind of entry.
-            Err(error) if error.answer().is_some_and(is_unknown_endpoint) => continue,
-            lives => lives?,
-        };
-        for (name, live) in lives {
+        for (name, live) in fetch::entries::several(api, kind, &fetch::entries::list(api, kind)?)? {
             let path = kind.path_of(&name);
             let about: Vec<&Note> = notes.iter().filter(|note| note.is_about(kind, &name)).collect();
-            let note = about.iter().find(|note| note.seen == live.digest()).or(about.first()).copied();
+            let note = about.iter().find(|note| live.is_seen_in(note)).or(about.first()).copied();
             let built_in = fetch::entries::one(empty, kind, &name)?
                 .map(|live| live.spec.to_object())
                 .filter(|value| !value.is_empty());
             let is_built_in = built_in.is_some() || kind.is_file_rules();
             let mut value = diff::without_defaults(live.spec.to_object(), &built_in.unwrap_or_else(|| defaults(kind)));
             if kind == Kind::SignIn {
-                // These have no default but that of the edition, so `false` must stay.
+                // These are on unless they are set, so `false` must stay.
                 value.extend(
                     live.spec.to_object().into_iter().filter(|(key, _)| SignIn::OVERRIDES.contains(&key.as_str())),
                 );
             }
             let hidden = secrets::hide(kind, &path, &mut value, &live, note);
-            // Skip an entry without settings, such as a table or a consumer group that a program created and nobody
+            // Skip an entry without settings, such as a consumer group that a program created and nobody
             // configured.
             if value.is_empty() && !kind.has_code() && (note.is_none() || is_built_in || kind == Kind::Domains) {
                 continue;
             }
-            let note = note.filter(|note| note.is_applied && note.seen == live.digest()).cloned().unwrap_or_default();
+            let note = note.filter(|note| note.is_applied && live.is_seen_in(note)).cloned().unwrap_or_default();
             let mut entry = Entry { live: Some(live), note, ..Entry::new(kind, name, Spec::new(kind, value)) };
             as_written(api, &mut entry, files)?;
             if !hidden.is_empty() {
@@ -154,7 +123,6 @@ fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &
 /// Returns the default values that are not zero or empty.
 fn defaults(kind: Kind) -> Object {
     let defaults: &[(&str, u32)] = match kind {
-        Kind::Table => &[("split_rows", 1_000_000), ("max_rows", 10_000_000), ("scan_rows", 1_000_000)],
         Kind::Group => &[("max_attempts", 5), ("backoff_ms", 1000), ("max_backoff_ms", 3_600_000)],
         Kind::Function | Kind::Workflow => &[("timeout", 30), ("memory", 128)],
         Kind::Actor => &[("timeout", 10), ("memory", 128)],
@@ -166,6 +134,9 @@ fn defaults(kind: Kind) -> Object {
 /// Gives an entry the form of the project file, and adds its files. It has a note only if it is as it was last pushed.
 fn as_written(api: &Reader, entry: &mut Entry, files: &mut Files) -> Result<()> {
     let mut spec = std::mem::take(&mut entry.spec);
+    if let Spec::Code(code) = &mut spec {
+        code.release.unset();
+    }
     match &mut spec {
         Spec::Database(database) => {
             for (_, table) in database.tables_mut().filter(|(_, table)| !render::fits(&to_value(table))) {
@@ -190,6 +161,9 @@ fn as_written(api: &Reader, entry: &mut Entry, files: &mut Files) -> Result<()> 
 fn add_script(entry: &mut Entry, code: &mut Code, files: &mut Files) {
     if *code.entrypoint == entry.name[0] {
         code.entrypoint.unset();
+    }
+    if entry.kind == Kind::Function && code.has_trigger() {
+        code.private.or_set(false);
     }
     let runtime = code.runtime.unset();
     let file = format!("{}.{}", entry.path.join("/"), if *runtime == WORKER { "js" } else { runtime.as_str() });
@@ -240,8 +214,4 @@ fn sections(entries: Vec<Entry>) -> String {
         render::section(&mut text, &path, &value, &|inner| is_section(kind, &inner[path.len()..]));
     }
     text
-}
-
-fn is_unknown_endpoint(error: &wire::Error) -> bool {
-    error.code == 404 || error.is(&wire::error::reasons::UPGRADE_PENDING)
 }

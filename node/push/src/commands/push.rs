@@ -10,18 +10,16 @@ use crate::apply::{self, store};
 use crate::error::{Error, Result};
 use crate::fetch::snapshot::Fetcher;
 use crate::fetch::stored;
-use crate::model::edition::Policy;
 use crate::model::file::File;
 use crate::model::history::{History, Release, Status};
 use crate::model::kind::Kind;
 use crate::model::migration::{Migration, MigrationCode};
-use crate::model::project::{Options, Project};
+use crate::model::project::Options;
 use crate::model::step::{Action, Plan, Step};
 use crate::plan::{self, access};
 use crate::read::{self, checkout};
 use crate::report::{Report, Reporter, Verbosity, count};
 use crate::review;
-use wire::Edition;
 
 pub use crate::review::backlog::WaitingEvents;
 
@@ -122,8 +120,6 @@ impl Pusher<'_> {
         let (api, activity) = (self.api, self.report.reporter.activity("checking"));
         let rehearsal = Rehearsal::start(api.tools, &api.runtime, &options.scopes);
         let project = read::content::project(api.tools, self.file, options)?;
-        self.check_cluster(project.newest_edition())?;
-        self.check_endpoints(&project)?;
         let account = Fetcher { api, empty: &rehearsal.api, options }.for_push(&project)?;
         let plan = plan::push::plan(&project, &account, options, &rehearsal)?;
         drop(activity);
@@ -138,29 +134,6 @@ impl Pusher<'_> {
             0 => format!("{mistakes}, so nothing was changed"),
             _ => format!("the project has {mistakes}"),
         }))
-    }
-
-    /// Refuses an edition that some node does not know, because that node would ignore it.
-    fn check_cluster(&self, edition: Edition) -> Result<()> {
-        if edition.year() <= self.me.newest_edition.unwrap_or(Edition::default().year()) {
-            return Ok(());
-        }
-        Err(Error::Run(format!(
-            "the project or one of its packages has edition {edition}, which this cluster does not support yet, so \
-             nothing was changed. Upgrade every node, or remove the key `edition`"
-        )))
-    }
-
-    /// Refuses endpoints whose keys some node would ignore. A cluster names an edition once all its nodes know them.
-    fn check_endpoints(&self, project: &Project) -> Result<()> {
-        if self.me.newest_edition.is_some() || !project.has_newer_endpoints() {
-            return Ok(());
-        }
-        Err(Error::Run(
-            "this cluster does not support [api] or the keys visitors, stream, limit and workers yet, so nothing was \
-             changed. Upgrade every node"
-                .into(),
-        ))
     }
 
     /// Refuses a plan with objections or risks, unless they are overridden.
@@ -210,15 +183,13 @@ impl Pusher<'_> {
         let mut changes = plan.steps.iter().flat_map(access::changes);
         let returning = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)).map(|change| change.line);
         let lacks = format!("this checkout lacks the commit {commit:.8} of release {number}");
-        // An old checkout may be from before the project had its edition.
-        let edition = plan.steps.iter().map(|step| step.entry.old().edition()).fold(plan.edition, Edition::max);
         match (checkout::has_commit(&self.file.folder, commit), returning) {
             (Some(false), Some(line)) => {
                 return Some(format!("{lacks}, and would bring back earlier {line}. Update the checkout"));
             }
             // A rebased or squashed branch lacks the commit too, so that alone is no reason to refuse.
             (Some(false), None) => self.report.warn(&lacks),
-            (None, Some(line)) if Policy::of(edition).needs_git_history && !commit.is_empty() => {
+            (None, Some(line)) if !commit.is_empty() => {
                 return Some(format!(
                     "this checkout would bring back earlier {line}, and has no git history to show that it is newer \
                      than release {number}. Push from a full clone, or run `git fetch --unshallow`"

@@ -73,7 +73,7 @@ impl Account {
         review::pinned::warn_of_runs(api, &report, &plan.steps);
         if asked.dry_run {
             let all = Vec::from_iter(&plan.steps);
-            all.iter().for_each(|step| review::backlog::warn_of_collection(api, &report, &all, step));
+            all.iter().for_each(|step| review::backlog::warn_of_collection(&report, &all, step));
             report.warn_of_triggers(&plan.steps);
             plan.steps.iter().try_for_each(|step| report.step(step))?;
         } else {

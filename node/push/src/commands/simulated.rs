@@ -66,24 +66,6 @@ impl TestedProject {
         *self.file.root.test.strict
     }
 
-    /// Returns the edition of the project, which its pages have too.
-    pub fn edition(&self) -> wire::Edition {
-        *self.file.root.edition
-    }
-
-    /// Returns whether a stand-in answers `ai`. The tests of earlier projects may rely on it being not configured.
-    pub fn has_model(&self) -> bool {
-        let embeds = |file: &File| {
-            let databases = file.root.databases.values();
-            databases.flat_map(|database| database.tables.values()).any(|table| table.embedded_field().is_some())
-        };
-        // The push reports a package that cannot be read.
-        let packages = Package::installed(self.tools, &self.file).unwrap_or_default();
-        self.edition() >= wire::Edition::E2027
-            || embeds(&self.file)
-            || packages.iter().any(|(_, package)| embeds(&package.file))
-    }
-
     /// Returns the scopes of the tokens that the project's pages get, or all scopes if they get none.
     pub fn publishable(&self) -> Vec<String> {
         let scopes = Vec::from_iter(self.file.root.apps.values().flat_map(|app| app.publishable.cloned()));
@@ -100,8 +82,7 @@ impl TestedProject {
         for key in files.flat_map(|file| secrets::all_named(&file.root.to_object())) {
             values.entry(key).or_insert(DEFAULT_SECRET.into());
         }
-        let newest_edition = Some(wire::Edition::NEWEST.year());
-        let me = &Identity { scopes: vec!["admin".into()], newest_edition, ..Identity::default() };
+        let me = &Identity { scopes: vec!["admin".into()], ..Identity::default() };
         let report = &Report::new(reporter, Verbosity::Quiet);
         let stored = values.iter().try_for_each(|(key, value)| store::value(api, key, value));
         let pushed = stored.and_then(|()| Pusher { api, me, file, asked: &PushFlags::default(), report }.push());

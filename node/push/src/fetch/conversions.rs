@@ -4,7 +4,6 @@ use super::stored;
 use crate::api::calls::Reader;
 use crate::api::db::{self, ReadConversion};
 use crate::error::Result;
-use crate::model::edition::Policy;
 use crate::model::migration::{self, Address, ConversionState, ConversionStatus, MigrationCode, Progress, number};
 use crate::model::notes::Versioned;
 use crate::model::project::{Options, Project};
@@ -31,7 +30,6 @@ pub fn of_project(api: &Reader, project: &Project, options: &Options) -> Result<
     for address in addresses {
         state.conversions.keep(address.clone(), || status(api, address));
     }
-    let policy = Policy::of(project.edition());
     for (file, note) in project.migrations.iter().zip(notes) {
         let is_valid = number(&file.name).is_some() && migration::has_known_extension(&file.path);
         if !is_valid || note.as_ref().is_some_and(|note| !may_run(&state, note, options)) {
@@ -43,11 +41,9 @@ pub fn of_project(api: &Reader, project: &Project, options: &Options) -> Result<
                 Progress { project: project.name.clone(), name: file.name.clone(), ..Progress::default() }.address(),
             ],
         };
-        let load =
-            || read::migrations::load(read::content::script(api.tools, project, &file.path)?, &api.engine, policy);
+        let load = || read::migrations::load(read::content::script(api.tools, project, &file.path)?, &api.engine);
         if let Ok(MigrationCode::Conversion(converter)) = state.code.keep(file.path.clone(), load) {
             for address in addresses.into_iter().map(|address| Address { table: converter.table.clone(), ..address }) {
-                // This fails before anything is changed if the cluster is too old.
                 state.conversions.learn(address.clone(), || status(api, address))?;
             }
         }

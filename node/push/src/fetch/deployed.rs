@@ -6,8 +6,8 @@ use crate::api::endpoint::{Both, Nothing};
 use crate::error::Result;
 use crate::model::kind::{Kind, Name, TRIAL_PREFIX};
 use crate::model::live::{DeploymentStatus, Live, Version, WORKER};
+use crate::model::migration;
 use crate::model::spec::Domains;
-use crate::model::{edition, migration};
 use service_support_guest::engine::Language;
 use std::time::Duration;
 
@@ -39,14 +39,13 @@ pub fn read(api: &Reader, kind: Kind, name: &str) -> Result<Option<Live>> {
     };
     let Some(DescribedCode { code: Both(deployment, reply), source, env_vars }) = found? else { return Ok(None) };
     let mut code = api.tools.spec_in(kind, reply).code().clone();
-    // Older nodes do not return these keys, and the digests in the notes of earlier pushes do not cover them.
+    // The digests in stored notes cover these keys only if they are set.
     code.group.omit_zero();
     code.max_attempts.omit_zero();
     code.backoff_ms.omit_zero();
     code.max_backoff_ms.omit_zero();
     code.release.omit_zero();
     code.limit.omit_zero();
-    edition::normalise(&mut code.edition);
     code.env.set(env_vars.unwrap_or_else(|| deployment.env_vars.clone()));
     if kind.has_script() {
         code.runtime.set(extension(&deployment.runtime).into());

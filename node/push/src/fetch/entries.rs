@@ -9,11 +9,11 @@ use crate::api::package::{self, StoredInstallation};
 use crate::api::settings::{self, SignInOptions};
 use crate::document::{Document, Object};
 use crate::error::Result;
+use crate::model::diff;
 use crate::model::kind::{Kind, Name};
 use crate::model::live::{Live, Version};
 use crate::model::notes::Note;
 use crate::model::spec::{FileRules, Installation, SearchIndex, SignIn, as_number, as_set};
-use crate::model::{diff, edition};
 use std::collections::BTreeMap;
 
 /// The entries of one kind that the account has.
@@ -25,7 +25,6 @@ pub fn list(api: &Reader, kind: Kind) -> Result<Vec<Name>> {
         Kind::Files | Kind::Images | Kind::SignIn | Kind::Spam => return Ok(vec![vec![]]),
         Kind::Group => return group_names(api),
         Kind::Database => api.list(db::LIST_DATABASES, Nothing {})?,
-        Kind::Table => api.list(db::LIST_TABLES, Nothing {})?,
         Kind::Search => api.list(settings::INDEXES, Nothing {})?.into_iter().map(|index| index.name).collect(),
         Kind::Mail => return Ok(mails(api)?.into_keys().collect()),
         Kind::Provider => return Ok(providers(api)?.into_keys().collect()),
@@ -47,7 +46,6 @@ pub fn several(api: &Reader, kind: Kind, names: &[Name]) -> Result<Lives> {
     let among = |all: Lives| all.into_iter().filter(|(name, _)| names.contains(name)).collect();
     match kind {
         Kind::Database => each(names, |name| tables::database(api, &name[0])),
-        Kind::Table => each(names, |name| tables::standalone(api, &name[0])),
         Kind::Search => each(names, |name| search_index(api, &name[0])),
         Kind::Files | Kind::Images => each(names, |_| file_rules(api, kind).map(Some)),
         Kind::Group => each(names, |name| group(api, &name[0], &name[1])),
@@ -119,8 +117,7 @@ fn sign_in(api: &Reader) -> Result<Option<Live>> {
     let Some(SignInOptions { mut options }) = api.find(settings::GET_SIGN_IN, Nothing {})? else { return Ok(None) };
     options.session_seconds = as_number(&options.session_seconds);
     options.max_session_seconds = as_number(&options.max_session_seconds);
-    edition::normalise(&mut options.edition);
-    // Options that release 0.1.3 lacks are left out unless they are set, as they are in its replies and saved releases.
+    // Saved releases and the digests in stored notes have the other options only if they are set.
     let set = diff::without_zeros(&options);
     let mut keys = options.to_object();
     keys.retain(|key, value| match key.as_str() {

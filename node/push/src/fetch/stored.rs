@@ -2,9 +2,8 @@
 
 use crate::api::calls::Reader;
 use crate::api::code::{self, CopyPath, FileReply};
-use crate::api::endpoint::Nothing;
+use crate::api::package;
 use crate::api::secret;
-use crate::api::{package, tokens};
 use crate::document::Map;
 use crate::error::{Error, Result};
 use crate::model::archive::{self, Files};
@@ -15,6 +14,7 @@ use crate::model::notes::{self, ArchiveCopy, Note, Stored, Versioned, digest};
 use crate::model::secrets::Secret;
 use crate::model::snapshot::HostSecrets;
 use flate2::read::GzDecoder;
+use serde_json::Value;
 use service_package::HOST_SECRET_PREFIX;
 use std::collections::BTreeMap;
 use std::io::BufReader;
@@ -62,7 +62,12 @@ pub fn earlier(api: &Reader, release: &Release) -> Result<Option<Earlier>> {
         let Some(piece) = value(api, &key)? else { return Ok(None) };
         packed.extend(from_base64(piece));
     }
-    Ok(serde_json::from_reader(BufReader::new(GzDecoder::new(&packed[..]))).ok())
+    let unpacked = BufReader::new(GzDecoder::new(&packed[..]));
+    let Ok(mut saved) = serde_json::from_reader::<_, Value>(unpacked) else { return Ok(None) };
+    if saved.get("format").is_none() {
+        api.tools.chain.upgrade_saved_release(&mut saved)?;
+    }
+    Ok(serde_json::from_value(saved).ok())
 }
 
 /// Returns an app's files, or `None` if their copy has been changed or deleted.
@@ -91,9 +96,8 @@ pub fn host_secrets(host: &Reader, name: &str, declared: &Map<String>) -> Result
     if declared.is_empty() {
         return Ok(secrets);
     }
-    let has_format_7 = host.is_simulation() || host.read(tokens::WHOAMI, Nothing {})?.newest_edition.is_some();
     for (key, original) in declared {
-        if has_format_7 && key.strip_prefix(HOST_SECRET_PREFIX) == Some(original) {
+        if key.strip_prefix(HOST_SECRET_PREFIX) == Some(original) {
             secrets.wanted.insert(original.clone());
         } else {
             secrets.copied.insert(key.clone(), original.clone());

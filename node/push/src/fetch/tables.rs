@@ -1,24 +1,19 @@
-//! Reads databases, standalone tables and their records.
+//! Reads databases and their records.
 
 use crate::api::calls::Reader;
-use crate::api::db::{self, CountRecords, ReadRecords};
-use crate::api::endpoint::{Both, Cursor};
-use crate::document::{Document, to_json};
+use crate::api::db::{self, CountRecords};
+use crate::api::endpoint::{Both, Cursor, Nothing};
+use crate::document::Document;
 use crate::error::Result;
-use crate::model::database::{Index, Rules, Table};
+use crate::model::database::Table;
 use crate::model::kind::Kind;
-use crate::model::live::{Count, DatabaseState, IndexState, Live, TableState};
-use crate::model::spec::as_number;
+use crate::model::live::{Count, DatabaseState, Live, TableState};
 use crate::model::step::Entry;
-use crate::model::{diff, edition};
 use serde_json::Value;
 
 pub fn database(api: &Reader, name: &str) -> Result<Option<Live>> {
     let Some(Both(state, reply)) = api.find(db::DESCRIBE_DATABASE, name.into())? else { return Ok(None) };
     let mut database = api.tools.spec_in(Kind::Database, reply).database().clone();
-    // An older cluster has no `strict`, and neither have the digests that its pushes stored.
-    database.strict.omit_zero();
-    edition::normalise(&mut database.edition);
     for (_, table) in database.tables_mut().filter(|(_, table)| table.rest.is_table()) {
         *table = Table::parse(table.to_object().into_iter().filter(|(_, value)| !value.is_null()).collect());
     }
@@ -38,35 +33,14 @@ pub fn state(api: &Reader, name: &str) -> Result<DatabaseState> {
     Ok(database(api, name)?.unwrap_or_default().database)
 }
 
-pub fn standalone(api: &Reader, name: &str) -> Result<Option<Live>> {
-    let found = if name.contains('/') { None } else { api.find(db::DESCRIBE_TABLE, name.into())? };
-    let Some(Both(state, limits)) = found else { return Ok(None) };
-    let rules = Rules::parse(diff::without_zeros(&api.read(db::READ_RULES, name.into())?).into());
-    let (mut indexes, mut search) = (vec![], vec![]);
-    for IndexState { field: name, unique, .. } in &state.indexes {
-        if let Some(fields) = name.strip_prefix("search").and_then(|list| serde_json::from_str(list).ok()) {
-            search = fields;
-            continue;
-        }
-        let fields =
-            if name.contains(['`', '"']) { vec![name.clone()] } else { name.split(',').map(String::from).collect() };
-        let mut index = Index { fields: fields.into(), unique: (*unique).into(), ..Index::default() };
-        index.unique.omit_zero();
-        indexes.push(index);
+/// Returns the names of the standalone tables that have indexes.
+pub fn indexed_standalone(api: &Reader) -> Result<Vec<String>> {
+    let mut indexed = vec![];
+    for name in api.list(db::LIST_TABLES, Nothing {})?.into_iter().filter(|name| !name.contains('/')) {
+        let state = api.find(db::DESCRIBE_TABLE, name.as_str().into())?;
+        indexed.extend(state.is_some_and(|state| !state.indexes.is_empty()).then_some(name));
     }
-    indexes.sort_by_key(to_json);
-    let table = Table {
-        rules: rules.into(),
-        indexes: indexes.into(),
-        search: search.into(),
-        split_rows: as_number(&limits.split_rows),
-        max_rows: as_number(&limits.max_rows),
-        scan_rows: as_number(&limits.scan_rows),
-        ..Table::default()
-    };
-    let mut live = Live::of(api.tools.spec_in(Kind::Table, table.to_object()));
-    review_indexes(&mut live, &state, "");
-    Ok(Some(live))
+    Ok(indexed)
 }
 
 /// Adds a table's failed and unfinished indexes to `live`. Each message starts with `place`.
@@ -99,17 +73,6 @@ pub fn export(
             visit(page.records)?;
         }
         cursor = page.cursor;
-    }
-    Ok(())
-}
-
-/// Passes each page of the records of a standalone table to `visit`.
-pub fn scan(api: &Reader, table: &str, mut visit: impl FnMut(Vec<Value>) -> Result<()>) -> Result<()> {
-    let mut next = Some(String::new());
-    while let Some(cursor) = next {
-        let Some(page) = api.find(db::READ, ReadRecords { table: table.into(), limit: 1000, cursor })? else { break };
-        visit(page.records)?;
-        next = Some(page.cursor).filter(|cursor| !cursor.is_empty());
     }
     Ok(())
 }

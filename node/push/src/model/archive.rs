@@ -13,7 +13,7 @@ const TOP: &str = "app";
 /// The folders that a node may choose to serve if `app.toml` names none.
 const SITE_FOLDERS: [&str; 5] = ["", "dist", "build", "out", "public"];
 /// The module that gives a page its client. `CONFIG` stands for the content of `commons.json`, and `OPTIONS`
-/// for its edition and release. An import finds the token by the text before `CONFIG`, which must therefore not change.
+/// for its release. An import finds the token by the text before `CONFIG`, which must therefore not change.
 const MODULE: &str = include_str!("commons.js.txt");
 
 /// The contents of files, by their relative paths.

@@ -4,21 +4,20 @@ use super::kind::normal;
 use crate::document::{Document, Field, Map, Object, documents};
 use crate::error::{Result, invalid};
 use serde_json::Value;
-use wire::Edition;
 
 /// The scope or grant that a table with `vector.from` needs.
 pub(crate) const EMBED_SCOPE: &str = "ai:Embed";
+/// The text of a rule that the migration to format 8 has closed. A lookup that it has closed ends with this text.
+pub(crate) const CLOSED_RULE: &str = "(false)";
 
 documents! {
     /// `[databases.NAME]`. A table that is removed keeps its records.
     pub struct Database {
-        strict: bool,
         lookups: Map<Field<String>>,
         tables: Map<Table>,
-        edition: Edition,
     }
 
-    /// A table of a database, or `[tables.NAME]`.
+    /// A table of a database.
     pub struct Table {
         /// The new name for each old name of a field.
         renamed: Map<String>,
@@ -36,10 +35,6 @@ documents! {
         topic: String,
         /// What wakes each [declared trigger](super::trigger).
         triggers: Object,
-        /// Only a standalone table has these three limits.
-        split_rows: i64,
-        max_rows: i64,
-        scan_rows: i64,
     }
 
     /// Where a table's vectors come from. It has either `from` or `field`.

@@ -138,7 +138,7 @@ fn backfills<'a>(table: &Table, definitions: impl IntoIterator<Item = &'a Table>
     all.map(|(name, value)| (table.current(name).into(), value.clone())).collect()
 }
 
-/// An empty declaration is left out, because a cluster of an earlier release refuses its key.
+/// Leaves out empty declarations, so that the table equals one that never had them.
 fn omit_empty(table: &mut Table) {
     table.renamed.omit_zero();
     table.backfill.omit_zero();

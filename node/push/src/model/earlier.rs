@@ -156,7 +156,7 @@ impl Saved {
         let hidden = secrets::hide(kind, &kind.path_of(&entry.name), &mut value, live, note.as_ref());
         if let Some(note) = &mut note {
             note.memo = Memo { prefixes: note.memo.prefixes.clone(), ..Memo::default() };
-            if note.seen != live.digest() {
+            if !live.is_seen_in(note) {
                 (note.is_applied, note.inputs) = (false, String::new());
             }
         }

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
-use wire::Edition;
 
 pub const NAME: &str = "commons.toml";
 /// The table that lists a project's packages, and the folder that holds them.
@@ -22,7 +21,8 @@ documents! {
     /// The top of the file, with the tables that are also read apart from their entries.
     pub struct Root {
         name: String,
-        edition: Edition,
+        /// The optional version of the file. It selects nothing.
+        edition: i64,
         test: TestOptions,
         /// This table makes the project a package.
         service: ServiceOptions,
@@ -121,6 +121,10 @@ impl File {
 
     pub fn is_package(&self) -> bool {
         self.root.service.is_given()
+    }
+
+    pub(crate) fn lists_sign_in(&self) -> bool {
+        self.root.to_object().contains_key("sign_in")
     }
 
     /// Returns the table that goes with `[endpoints]`, and its key.

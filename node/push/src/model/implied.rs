@@ -1,7 +1,6 @@
-//! Spells out what a database's edition implies, so that the definitions of two releases can be compared and merged.
+//! Spells out what a database's definition implies, so that the definitions of two releases can be compared and merged.
 
 use super::database::{Database, Table};
-use super::edition::Policy;
 use super::json_schema;
 use crate::document::{Object, to_object};
 use service_support_query::field_types::{self, Openness, TableTypes};
@@ -17,7 +16,7 @@ impl Database {
     /// Returns the definition with the backfills that its defaults imply.
     pub(crate) fn with_implied_backfills(&self) -> Database {
         let mut database = self.clone();
-        for (name, types) in self.field_types().iter().filter(|_| self.policy().defaults_backfill) {
+        for (name, types) in &self.field_types() {
             let table = &mut database.tables.edit()[name];
             for (field, default) in types.fields().filter_map(|(field, it)| Some((field, it.default.clone()?))) {
                 table.backfill.edit().entry(field).or_insert(default);
@@ -29,7 +28,7 @@ impl Database {
     /// Returns the definition with JSON Schemas that say by themselves which fields they admit.
     pub(crate) fn with_explicit_schemas(&self) -> Database {
         let mut database = self.clone();
-        for (name, types) in self.field_types().iter().filter(|_| self.policy().closes_tables) {
+        for (name, types) in &self.field_types() {
             if types.openness != Openness::Open {
                 close(&mut database.tables.edit()[name], types);
             }
@@ -37,16 +36,13 @@ impl Database {
         database
     }
 
-    /// Makes explicit schemas mean the same under this database's edition. A table gets back the schema of one of the
-    /// `originals` if that is equivalent, so that `db` need not check its records again.
+    /// Makes explicit schemas keep their meaning in `db`, which closes an object that says nothing about other fields. A
+    /// table gets back the schema of one of the `originals` if that is equivalent, so that `db` need not check its
+    /// records again.
     pub(crate) fn restate(&mut self, originals: &[&Database]) {
-        if !self.policy().closes_tables {
-            return;
-        }
         let types = self.field_types();
-        let releases = Vec::from_iter(originals.iter().map(|original| (original.policy(), original.field_types())));
-        let originals = originals.iter().filter(|original| original.edition == self.edition);
-        let originals = Vec::from_iter(originals.map(|original| (original, original.with_explicit_schemas())));
+        let releases = Vec::from_iter(originals.iter().map(|original| original.field_types()));
+        let originals = Vec::from_iter(originals.iter().map(|original| (original, original.with_explicit_schemas())));
         for (name, table) in self.tables_mut() {
             let is_equivalent = |it: &Table| it.schema == table.schema && declares_all_of(table, it);
             if let Some((original, _)) = originals.iter().find(|(_, explicit)| is_equivalent(explicit.table(name))) {
@@ -54,10 +50,10 @@ impl Database {
                 continue;
             }
             let own = table.clone();
-            let is_open_in = |(policy, tables): &(Policy, BTreeMap<String, TableTypes>), path: &[String]| {
+            let is_open_in = |tables: &BTreeMap<String, TableTypes>, path: &[String]| {
                 let Some(release) = tables.get(name) else { return false };
                 let is_open_as = |field: &str| release.record.is_open_at(&[&[field.to_string()], &path[1..]].concat());
-                !policy.closes_tables || own.names(&path[0]).into_iter().any(is_open_as)
+                own.names(&path[0]).into_iter().any(is_open_as)
             };
             // A nested object takes any name if the whole stage does, or if that object does in one of the releases.
             let is_open = |path: &[String]| {
@@ -71,7 +67,7 @@ impl Database {
             } else if types[name].openness == Openness::Closed
                 && json_schema::properties(&table.schema).next().is_some()
             {
-                // The edition's own closing lets records keep the fields that neither release declares.
+                // A table that `db` closes by itself lets records keep the fields that neither release declares.
                 table.schema.edit().as_object_mut().and_then(|keywords| keywords.shift_remove(OTHERS));
             }
         }

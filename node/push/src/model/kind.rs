@@ -16,8 +16,6 @@ pub fn normal(name: &str) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Database,
-    /// A standalone table. Removing it resets its settings and keeps its records.
-    Table,
     Search,
     /// All rules of `space`. Projects share this entry, and each one's note lists the prefixes that belong to it.
     Files,
@@ -61,9 +59,8 @@ pub(crate) enum Keys {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 18] = [
+    pub const ALL: [Kind; 17] = [
         Kind::Database,
-        Kind::Table,
         Kind::Search,
         Kind::Files,
         Kind::Images,
@@ -86,11 +83,6 @@ impl Kind {
     fn row(self) -> (&'static str, Words, Words) {
         match self {
             Kind::Database => ("database", &["databases", "*"], &["db.SetSchema"]),
-            Kind::Table => (
-                "table",
-                &["tables", "*"],
-                &["db.SetRules", "db.CreateIndex", "db.DropIndex", "db.ConfigureSearch", "db.ConfigureTable"],
-            ),
             Kind::Search => {
                 ("search", &["search", "*"], &["search.CreateIndex", "search.ConfigureIndex", "search.SetRules"])
             }
@@ -145,8 +137,7 @@ impl Kind {
         let of_code = |except| Keys::OfRequest { except, more: &["file", "env"] };
         let without = |except| Keys::OfRequest { except, more: &[] };
         match self {
-            Kind::Database => Keys::Listed(&["strict", "lookups", "tables"]),
-            Kind::Table => Keys::Listed(&["rules", "indexes", "search", "split_rows", "max_rows", "scan_rows"]),
+            Kind::Database => Keys::Listed(&["lookups", "tables"]),
             Kind::Search => Keys::Listed(&["language", "read", "fields"]),
             Kind::Files | Kind::Images | Kind::Api => Keys::Any,
             Kind::Group => {
@@ -210,7 +201,7 @@ impl Kind {
     /// Returns one part of an entry's name in the form in which the service stores it.
     pub(crate) fn normal(self, name: &str) -> String {
         match self {
-            Kind::Database | Kind::Table => normal(name),
+            Kind::Database => normal(name),
             Kind::Function | Kind::App | Kind::Domains => name.to_ascii_lowercase(),
             _ => name.into(),
         }
@@ -223,11 +214,6 @@ impl Kind {
 
     pub(crate) fn has_code(self) -> bool {
         self.has_script() || self == Kind::App
-    }
-
-    /// Returns whether the service stores an edition with an entry.
-    pub(crate) fn has_edition(self) -> bool {
-        self.has_code() || matches!(self, Kind::Database | Kind::SignIn)
     }
 
     pub(crate) fn is_file_rules(self) -> bool {

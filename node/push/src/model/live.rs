@@ -1,12 +1,13 @@
 //! The current state of an entry in an account.
 
 use super::migration::{Progress, name_of};
-use super::notes::digest;
+use super::notes::{Note, digest};
 use super::spec::{Env, Spec, as_number};
-use crate::document::{Field, Map, to_json};
+use crate::document::{Field, Map, Object, to_json};
 use crate::error::Result;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The runtime of a class of actors that workers run. Such a class deploys itself.
@@ -45,8 +46,33 @@ impl Live {
     /// Hashes the entry without its environment variables, whose values could be guessed from a hash. A change to them
     /// still changes the version, which is hashed.
     pub fn digest(&self) -> String {
-        let value: BTreeMap<_, _> = self.spec.to_object().into_iter().filter(|(key, _)| *key != "env").collect();
+        self.digest_of(self.spec.to_object())
+    }
+
+    fn digest_of(&self, keys: Object) -> String {
+        let value: BTreeMap<_, _> = keys.into_iter().filter(|(key, _)| *key != "env").collect();
         digest(to_json(&(value, &self.version)))
+    }
+
+    /// Returns whether the entry is as the push that stored `note` has left it.
+    pub fn is_seen_in(&self, note: &Note) -> bool {
+        note.seen == self.digest() || self.digests_before_format_8().contains(&note.seen)
+    }
+
+    /// Returns the digests that a stored note can have if only the migration to format 8 has changed the entry since. A
+    /// translated schema has none, but a push compares a database with the file in any case.
+    fn digests_before_format_8(&self) -> Vec<String> {
+        let with = |key: &str, value: Value| {
+            let mut keys = self.spec.to_object();
+            keys.insert(key.into(), value);
+            self.digest_of(keys)
+        };
+        let (code, mut digests) = (self.spec.code(), vec![with("edition", 2027.into())]);
+        // Only code of edition 2026 was pushed without a release, and the migration has made its triggers private.
+        if code.has_trigger() && *code.private && code.release.is_absent() {
+            digests.push(with("private", false.into()));
+        }
+        digests
     }
 }
 
@@ -116,11 +142,9 @@ pub struct DatabaseState {
     pub states: Vec<TableState>,
     /// For each table, the old names whose declaration has been removed.
     pub retired: Map<Map<String>>,
-    /// Whether waiting events follow renames and backfills.
-    pub upgrades_events: bool,
-    /// The migrations that the database has recorded, if the cluster can record them. Unlike a note, such a record
-    /// goes back with a restore of its database, and stays if secrets are deleted.
-    pub migrations: Option<Vec<String>>,
+    /// The migrations that the database has recorded. Unlike a note, such a record goes back with a restore of its
+    /// database, and stays if secrets are deleted.
+    pub migrations: Vec<String>,
     pub restores: Vec<Restore>,
 }
 
@@ -183,7 +207,7 @@ impl DatabaseState {
     }
 
     pub fn has_recorded(&self, migration: &Progress) -> bool {
-        self.migrations.iter().flatten().any(|name| *name == migration.full_name())
+        self.migrations.contains(&migration.full_name())
     }
 
     pub fn is_restored(&self) -> bool {

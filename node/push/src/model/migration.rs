@@ -271,7 +271,7 @@ pub fn without_later_backfills(database: &str, wanted: &Database, pending: &[Mig
                 |name: &str| migration.later_backfills.iter().any(|field| named.current(field) == named.current(name));
             table.backfill.edit().retain(|name, _| !is_later(name));
             table.backfill.omit_zero();
-            if migration.delays_backfills() && wanted.policy().defaults_backfill && table.schema.is_object() {
+            if migration.delays_backfills() && table.schema.is_object() {
                 table.schema.set(json_schema::normalised(&table.schema, named));
                 json_schema::remove_defaults(table.schema.edit(), &is_later);
             }

@@ -9,7 +9,6 @@ pub mod database;
 pub(crate) mod declared;
 pub(crate) mod diff;
 pub(crate) mod earlier;
-pub(crate) mod edition;
 pub mod file;
 pub(crate) mod generation;
 pub mod history;

@@ -82,7 +82,7 @@ documents! {
         prefixes: Vec<String>,
         /// This is set while a paused job is being replaced, so that the next push pauses it if this one fails.
         paused: bool,
-        /// Whether the project only gives its edition to the sign-in options, and has no `[sign_in]`.
+        /// Whether the project has users but no `[sign_in]`, and so leaves the sign-in options as they are.
         is_implied: bool,
     }
 

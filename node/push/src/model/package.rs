@@ -15,14 +15,13 @@ pub const PROJECT: &str = "package";
 /// Stands for every installation in a list of names.
 pub const ANY_INSTALLATION: &str = "*";
 /// The top-level keys that a package's file may have.
-pub(crate) const PACKAGE_KEYS: [&str; 13] = [
+pub(crate) const PACKAGE_KEYS: [&str; 12] = [
     "name",
     "edition",
     "test",
     "service",
     "endpoints",
     "databases",
-    "tables",
     "search",
     "files",
     "topics",

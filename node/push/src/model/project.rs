@@ -6,13 +6,12 @@ use super::migration::MigrationFile;
 use super::notes::Note;
 use super::package::{Package, host_secrets};
 use super::secrets;
-use super::spec::{Installation, Interface, Spec};
-use crate::document::{Map, to_value};
+use super::spec::{Installation, Spec};
+use crate::document::Map;
 use crate::error::Result;
 use service_package::HOST_SECRET_PREFIX;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use wire::Edition;
 
 #[derive(Clone)]
 pub struct Project {
@@ -107,33 +106,6 @@ impl Options {
 }
 
 impl Project {
-    pub(crate) fn edition(&self) -> Edition {
-        *self.file.root.edition
-    }
-
-    /// Returns the newest edition that the project or one of its packages has.
-    pub(crate) fn newest_edition(&self) -> Edition {
-        let packages = self.entries.iter().filter_map(|entry| match &entry.content {
-            Ok(Content::Package(package)) => Some(package.project.edition()),
-            _ => None,
-        });
-        packages.fold(self.edition(), Edition::max)
-    }
-
-    /// Returns whether the project or one of its packages declares endpoints that older nodes would misread.
-    pub(crate) fn has_newer_endpoints(&self) -> bool {
-        let is_newer = |interface: Interface| {
-            serde_json::from_value::<service_package::Interface>(to_value(&interface))
-                .is_ok_and(|it| it.needs_format_7())
-        };
-        self.entries.iter().any(|entry| match &entry.content {
-            Ok(Content::Package(source)) => {
-                !source.package.file.root.triggers().is_empty() || source.package.interface().is_ok_and(is_newer)
-            }
-            _ => entry.kind == Kind::Api,
-        })
-    }
-
     pub(crate) fn apps(&self) -> Vec<&String> {
         self.of_kind(Kind::App).map(|app| &app.name[0]).collect()
     }

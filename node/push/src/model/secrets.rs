@@ -74,7 +74,7 @@ fn may_hold_key(url: &str) -> bool {
 /// be secret by placeholders. Returns the keys that got a placeholder.
 pub fn hide(kind: Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
     // Values that a push has set came from a project file, so it is safe to write them to a project file again.
-    let is_pushed = note.is_some_and(|note| note.seen == live.digest() && note.is_applied);
+    let is_pushed = note.is_some_and(|note| live.is_seen_in(note) && note.is_applied);
     let declared = note.map(|note| note.declared.to_object()).unwrap_or_default();
     let mut hidden = vec![];
     for (key, own) in value.iter_mut().filter(|(key, _)| kind.is_private(key)) {
@@ -94,7 +94,7 @@ pub fn hide(kind: Kind, path: &[String], value: &mut Object, live: &Live, note: 
             }
         }
     }
-    if note.is_some_and(|note| note.seen == live.digest()) {
+    if note.is_some_and(|note| live.is_seen_in(note)) {
         value.extend(declared.into_iter().filter(|(key, _)| kind.unreadable().contains(&key.as_str())));
     }
     for key in &live.hidden {

@@ -76,7 +76,7 @@ pub struct HostSecrets {
     pub given: BTreeSet<String>,
     /// The keys that it should be able to read.
     pub wanted: BTreeSet<String>,
-    /// The secrets that must be copied instead, before format 7 or in a test: the key inside, and the key in the host.
+    /// The secrets that must be copied instead, which happens only in a test: the key inside, and the key in the host.
     pub copied: BTreeMap<String, String>,
 }
 

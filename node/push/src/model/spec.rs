@@ -2,14 +2,13 @@
 //!
 //! The types name the keys that a push reads or sets. Any other key of an endpoint passes through.
 
-use super::database::{Database, Table};
+use super::database::Database;
 use super::kind::Kind;
 use crate::document::{Document, Field, Map, Object, documents, to_object};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
-use wire::Edition;
 
 /// Environment variables by name.
 pub type Env = Map<Field<String>>;
@@ -39,8 +38,7 @@ documents! {
         max_backoff_ms: u64,
         /// Whether a class of actors stays with the workers that run it. A plan removes this key.
         workers: bool,
-        /// A plan adds these two.
-        edition: Edition,
+        /// A plan adds this.
         release: String,
         /// This key and the following ones are an app's.
         folder: String,
@@ -76,8 +74,6 @@ documents! {
         session_seconds: i64,
         max_session_seconds: i64,
         before_sign_up: String,
-        /// A plan adds this.
-        edition: Edition,
     }
 
     pub struct Provider {
@@ -131,7 +127,6 @@ pub enum Spec {
     #[default]
     None,
     Database(Box<Database>),
-    Table(Box<Table>),
     Search(Box<SearchIndex>),
     FileRules(Box<FileRules>),
     Group(Box<Group>),
@@ -166,7 +161,6 @@ macro_rules! variants {
 
 variants! {
     database: Database(Database),
-    table: Table(Table),
     search: Search(SearchIndex),
     file_rules: FileRules(FileRules),
     group: Group(Group),
@@ -183,7 +177,6 @@ impl Spec {
     pub(crate) fn new(kind: Kind, keys: Object) -> Spec {
         match kind {
             Kind::Database => Database::parse(keys.into()).into(),
-            Kind::Table => Table::parse(keys.into()).into(),
             Kind::Search => SearchIndex::parse(keys.into()).into(),
             Kind::Files | Kind::Images => {
                 FileRules::from_iter(keys.into_iter().map(|(prefix, rule)| (prefix, FileRule::parse(rule)))).into()
@@ -224,14 +217,14 @@ impl Code {
         self
     }
 
-    /// Returns whether work starts by itself.
+    /// Returns whether work starts by itself. Such a function has a public URL only if it asks for one.
     pub(crate) fn has_trigger(&self) -> bool {
-        !self.topic.is_empty() || !self.schedule.is_empty()
+        !self.topic.is_empty() || !self.schedule.trim().is_empty()
     }
 }
 
 impl SignIn {
-    /// The options for which `false` overrides the edition's default.
+    /// The options for which `false` overrides the default.
     pub(crate) const OVERRIDES: [&str; 2] = ["refuse_common_passwords", "growing_waits"];
 }
 

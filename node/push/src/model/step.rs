@@ -6,17 +6,14 @@ use super::live::{Live, WORKER};
 use super::migration::{Migration, Pending};
 use super::notes::{Declared, Note};
 use super::secrets::Secrets;
-use super::spec::Spec;
+use super::spec::{Code, Spec};
 use crate::document::Document;
 use service_package::MAIN_FUNCTION;
 use std::collections::BTreeMap;
-use wire::Edition;
 
 #[derive(Default)]
 pub struct Plan {
     pub project: String,
-    /// The edition of the project's file, in a push.
-    pub edition: Edition,
     pub steps: Vec<Step>,
     pub pending: Pending,
     /// A plan with mistakes must not be applied.
@@ -59,7 +56,7 @@ pub struct Step {
     pub details: Vec<String>,
     /// Whether the entry needs the address of an app that does not exist yet.
     pub is_provisional: bool,
-    /// Whether unchanged code or sign-in options are applied again, only to give them another edition or release.
+    /// Whether unchanged code is deployed again to give it another release, or unchanged sign-in options are stored.
     pub is_renewal: bool,
     /// The entry's note, as it is currently stored in the account.
     pub stored: Option<Note>,
@@ -129,8 +126,6 @@ pub struct Entry {
     pub warnings: Vec<String>,
     /// The warnings that the account's entry gets too. Only a dry run repeats them.
     pub old_warnings: Vec<String>,
-    /// The unique indexes that the service refused at once, which are therefore not among the failures of `live`.
-    pub failures: Vec<String>,
     /// The address at which the entry is served.
     pub url: String,
     /// Whether this is a trial of the entry's code, or a value that it has only between two releases.
@@ -155,7 +150,6 @@ impl Entry {
             released: BTreeMap::new(),
             warnings: vec![],
             old_warnings: vec![],
-            failures: vec![],
             url: String::new(),
             is_temporary: false,
             version: None,
@@ -181,10 +175,10 @@ impl Entry {
         self.live.as_ref().map_or(&Spec::None, |live| &live.spec)
     }
 
-    /// Returns whether a script and its settings differ from the deployed ones only in their edition or release.
+    /// Returns whether a script and its settings differ from the deployed ones only in their release.
     pub fn has_same_script(&self) -> bool {
         let (old, new) = (self.old().code(), self.canonical.code());
-        !new.source.is_empty() && old != new && old.without_edition() == new.without_edition()
+        !new.source.is_empty() && old != new && Code { release: new.release.clone(), ..old.clone() } == *new
     }
 
     /// Returns the entry's name, as a request has it.

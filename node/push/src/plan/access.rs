@@ -2,7 +2,7 @@
 //! brings an earlier state back.
 
 use crate::document::{Document, Map, to_json};
-use crate::model::database::{Database, Table};
+use crate::model::database::{CLOSED_RULE, Database, Table};
 use crate::model::kind::Kind;
 use crate::model::notes::digest;
 use crate::model::spec::{Code, Endpoint, FileRule, FileRules, Interface, Spec};
@@ -28,7 +28,6 @@ pub fn changes(step: &Step) -> Vec<AccessChange> {
     let both = [entry.old(), &entry.canonical];
     match entry.kind {
         Kind::Database => found.database(both.map(Spec::database)),
-        Kind::Table => found.rules(&entry.name[0], both.map(Spec::table)),
         Kind::Search => found.add("search it", both.map(|it| by_rule(&it.search().read))),
         Kind::Files | Kind::Images => found.files(both.map(Spec::file_rules)),
         Kind::Installation => found.grants(both.map(|it| it.installation().grants.iter().collect())),
@@ -120,7 +119,7 @@ fn keys<T>(both: [&Map<T>; 2]) -> BTreeSet<&String> {
 
 fn by_rule(rule: &str) -> String {
     match rule.trim() {
-        "" | "false" => NOBODY.into(),
+        "" | "false" | CLOSED_RULE => NOBODY.into(),
         "true" => ANYBODY.into(),
         rule => format!("callers for whom `{}`", rule.replace('\n', " ")),
     }

@@ -8,7 +8,7 @@ use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
 use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
-use crate::model::{diff, edition, secrets};
+use crate::model::{diff, secrets};
 use service_support_guest::settings::SECRET_PREFIX;
 
 /// Decides what becomes of an entry that is no longer wanted.
@@ -22,16 +22,9 @@ pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {
         step.entry.warnings.push("it is not in the file, but stays, because no push has created or changed it".into());
         return Ok(());
     }
-    if let Spec::Database(database) = &mut step.entry.spec {
-        database.edition = live.spec.database().edition.clone();
-    }
-    if let Spec::SignIn(options) = &mut step.entry.spec {
-        options.edition = edition::key(planner.plan.edition.min(live.spec.edition()));
-    }
-    let closes = planner.policy().closes_unlisted;
-    let may_remove = planner.options.prune || (closes && step.entry.kind.is_file_rules());
+    let may_remove = planner.options.prune || step.entry.kind.is_file_rules();
     if let Some(why) = live.in_use.clone().or((!may_remove).then(|| "only --prune removes it".into())) {
-        if let Some(closed) = unlisted::closed(&step.entry).filter(|_| closes) {
+        if let Some(closed) = unlisted::closed(&step.entry) {
             step.entry.spec = closed;
             compare(planner, step, &Ok(Content::None))?;
             step.entry.warnings.push("it is not in the file, so it is closed to end users. Its data stays".into());
@@ -77,7 +70,7 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
     step.inputs = digest(inputs.to_string());
     let problem = entry.live.as_ref().and_then(|live| live.problem.clone());
     let is_as_pushed = !entry.has_workers()
-        && entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest())
+        && entry.live.as_ref().is_some_and(|live| live.is_seen_in(&entry.note))
         && entry.note.inputs == step.inputs;
     if entry.has_workers() {
         if *workers {
@@ -95,14 +88,12 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
                 .into(),
         );
     }
-    // These two keys are not in the digest, which therefore tells whether anything else has changed.
+    // The release is not in the digest, which therefore tells whether anything else has changed.
     if let Spec::Code(code) = &mut entry.spec {
-        code.edition = edition::key(planner.plan.edition);
         code.release = planner.release.clone();
     }
     if kind.has_code() && is_as_pushed && problem.is_none() {
-        let (old, new) = (entry.old().code(), entry.spec.code());
-        if old.edition == new.edition && old.release == new.release {
+        if entry.old().code().release == entry.spec.code().release {
             return Ok(());
         }
         step.is_renewal = true;

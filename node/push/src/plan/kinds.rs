@@ -5,8 +5,7 @@ use super::unlisted;
 use crate::document::{Document, Field};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::archive::{self, Files};
-use crate::model::database::{Database, Table};
-use crate::model::file::dotted;
+use crate::model::database::Database;
 use crate::model::kind::normal;
 use crate::model::notes::Memo;
 use crate::model::project::{Content, Options};
@@ -23,9 +22,8 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
             entry.kept = database(new, entry.old().database(), planner)?;
             entry.warnings.extend(unlisted::keep_referring_tables(new, entry.live.as_ref()));
         }
-        (Spec::Table(new), _) => entry.kept = table(new, entry, options)?,
         (Spec::Domains(new), _) => entry.kept = domains(new, entry.old().domains(), options)?,
-        (Spec::FileRules(new), _) => file_rules(new, entry, planner)?,
+        (Spec::FileRules(new), _) => file_rules(new, entry)?,
         (Spec::Code(code), Content::Script(script)) => {
             entry.file = code.file.unset().cloned();
             code.runtime.set(script.runtime.clone());
@@ -74,13 +72,9 @@ fn database(new: &mut Database, old: &Database, planner: &Planner) -> Result<Vec
                 kept.extend(indexes.iter().map(|index| format!("the index {index} of tables.{name}")));
             }
             Some(_) => {}
-            None if planner.policy().closes_unlisted => {
+            None => {
                 kept.push(format!("tables.{name} (closed to end users)"));
                 tables.insert(name.clone(), old.without_rules());
-            }
-            None => {
-                kept.push(format!("tables.{name}"));
-                tables.insert(name.clone(), old.clone());
             }
         }
     }
@@ -89,19 +83,6 @@ fn database(new: &mut Database, old: &Database, planner: &Planner) -> Result<Vec
 
 fn check_keys(place: &str, table: &impl Document) -> Result<()> {
     table.check_keys().or_else(|why| invalid(format!("{place}: {why}")))
-}
-
-fn table(new: &mut Table, entry: &Entry, options: &Options) -> Result<Vec<String>> {
-    if entry.name[0].contains('/') {
-        return invalid("the tables of a database belong in [databases.NAME.tables.TABLE]");
-    }
-    check_keys("rules", &*new.rules)?;
-    if new.indexes.mistyped().is_some() {
-        return invalid("indexes: must be a list, such as [{ fields = [\"email\"], unique = true }]");
-    }
-    new.indexes.iter().try_for_each(|index| check_keys("indexes", index))?;
-    let kept = if options.prune { vec![] } else { indexes::keep(new, &entry.old().table().indexes) };
-    Ok(kept.iter().map(|index| format!("the index {index}")).collect())
 }
 
 fn domains(new: &mut Domains, old: &Domains, options: &Options) -> Result<Vec<String>> {
@@ -117,22 +98,16 @@ fn domains(new: &mut Domains, old: &Domains, options: &Options) -> Result<Vec<St
 }
 
 /// A service replaces all its rules at once, so those of others are added to the project's.
-fn file_rules(new: &mut FileRules, entry: &mut Entry, planner: &Planner) -> Result<()> {
+fn file_rules(new: &mut FileRules, entry: &mut Entry) -> Result<()> {
     new.iter().try_for_each(|(prefix, rule)| check_keys(&format!("{prefix:?}"), rule))?;
     let (old, pushed) = (entry.old().file_rules().clone(), &entry.note.memo.prefixes);
     let mut own: Vec<String> = new.keys().cloned().collect();
     // The project takes ownership of a rule that already exists in the account only when a push changes that rule.
     own.retain(|prefix| pushed.contains(prefix) || old.get(prefix) != Some(&new[prefix].normalised()));
     for (prefix, rule) in old {
-        let is_own = pushed.contains(&prefix);
-        if new.contains_key(&prefix) || (is_own && (planner.options.prune || planner.policy().closes_unlisted)) {
-            continue;
+        if !new.contains_key(&prefix) && !pushed.contains(&prefix) {
+            new.insert(prefix, rule);
         }
-        if is_own {
-            entry.kept.push(dotted(std::slice::from_ref(&prefix)));
-            own.push(prefix.clone());
-        }
-        new.insert(prefix, rule);
     }
     entry.note.memo.prefixes.set(own);
     Ok(())
@@ -230,7 +205,7 @@ pub(super) fn check_update(planner: &Planner, entry: &mut Entry) -> Result<()> {
         }
         // `cron` can only replace a job.
         Spec::Schedule(new) => {
-            let is_as_pushed = entry.note.is_applied && entry.note.seen == live.digest();
+            let is_as_pushed = entry.note.is_applied && live.is_seen_in(&entry.note);
             if !is_as_pushed && !planner.options.prune {
                 return refused(Problem::ReplacesForeignJob);
             }

@@ -45,9 +45,7 @@ pub(super) fn pending(planner: &Planner, project: &Project) -> Result<(Pending, 
             Err(why) => selector.refuse(file.path.display().to_string(), why.into_problem()?),
         }
     }
-    if planner.policy().trusts_recorded_migrations {
-        selector.mistakes.extend(recorded::apply(planner, databases, &mut selector.pending));
-    }
+    selector.mistakes.extend(recorded::apply(planner, databases, &mut selector.pending));
     selector.pending.warnings.extend(selector.pending.migrations.iter().filter_map(|it| warning(it, databases)));
     let newest = files.last().and_then(|file| number(&file.name));
     for (at, old) in own.iter().enumerate() {
@@ -195,7 +193,7 @@ impl Selector<'_> {
             self.planner.need(&CONVERSION_SCOPES)?;
             migration.status = *self.state.conversions.get(&migration.progress.address())?;
             restored::order_backfills(&mut migration, self.review.databases);
-            if self.planner.policy().refuses_cancelled_conversions && !migration.is_repeated {
+            if !migration.is_repeated {
                 self.refuse_cancelled(&migration, stored)?;
                 migration.notes_beginning = !migration.progress.is_in_place;
             }

@@ -5,7 +5,6 @@
 //! nothing of the account.
 
 pub mod access;
-mod adoption;
 mod api;
 mod entry;
 mod installation;

@@ -3,7 +3,6 @@
 use crate::document::{Field, Object};
 use crate::error::{Error, Problem, Result, invalid, refused};
 use crate::model::database::EMBED_SCOPE;
-use crate::model::edition::Policy;
 use crate::model::kind::{Kind, Name};
 use crate::model::notes::Note;
 use crate::model::project::Options;
@@ -42,7 +41,7 @@ pub(super) struct Planner<'a> {
     pub account: &'a Snapshot,
     pub options: &'a Options,
     pub checker: &'a dyn Checker,
-    /// The release that the project's code sends, if it sends one.
+    /// The release that the project's code sends. A rollback has none.
     pub release: Field<String>,
     /// The plan so far.
     pub plan: Plan,
@@ -66,10 +65,6 @@ impl<'a> Planner<'a> {
             release: Field::default(),
             plan: Plan { project: project.into(), ..Plan::default() },
         }
-    }
-
-    pub fn policy(&self) -> Policy {
-        Policy::of(self.plan.edition)
     }
 
     /// Returns a step that leaves an entry as it is.
@@ -100,7 +95,7 @@ impl<'a> Planner<'a> {
     pub fn check_token(&self, step: &Step) -> Result<()> {
         let (old, new) = (step.entry.old().database(), step.entry.canonical.database());
         let gets_topic = new.tables.iter().any(|(name, it)| !it.topic.is_empty() && it.topic != old.table(name).topic);
-        if gets_topic && new.policy().topics_need_scope {
+        if gets_topic {
             self.need(&["event:Publish"])?;
         }
         if new.tables.iter().any(|(name, table)| table.starts_embedding(old.table(name))) {

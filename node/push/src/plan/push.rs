@@ -1,25 +1,22 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{adoption, api, entry, installation, migrations, public_url, sign_in};
+use super::{api, entry, installation, migrations, public_url, sign_in};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
 use crate::model::project::{Content, Definition, Options, Project};
 use crate::model::snapshot::Snapshot;
-use crate::model::spec::{Env, Spec};
+use crate::model::spec::Env;
 use crate::model::step::{Action, Plan, Step};
-use crate::model::{edition, generation, variables};
+use crate::model::{generation, variables};
 
 /// Returns the steps that give the account the project's set-up. It fails only if the snapshot lacks something that is
 /// not the project's fault.
 pub fn plan(project: &Project, account: &Snapshot, options: &Options, checker: &dyn Checker) -> Result<Plan> {
     let mut planner = Planner::new(&project.name, account, options, checker);
     planner.plan.mistakes.clone_from(&project.mistakes);
-    planner.plan.edition = project.edition();
-    if planner.policy().sends_release {
-        planner.release.set(generation::release(&project.name, generation::of(project, &account.migrations)));
-    }
+    planner.release.set(generation::release(&project.name, generation::of(project, &account.migrations)));
     for kind in Kind::ALL {
         for definition in project.of_kind(kind) {
             let step = listed(&mut planner, project, definition);
@@ -81,22 +78,11 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
     if definition.kind == Kind::Api {
         return api::compare(planner, &mut step).map(|()| step);
     }
-    if let Spec::Database(database) = &mut step.entry.spec {
-        database.edition = edition::key(project.edition());
-    }
     sign_in::decide(planner, &mut step, &project.file);
     sign_in::check_enrolment(&mut step, project);
-    public_url::decide(&mut step.entry, project.edition())?;
+    public_url::decide(&mut step.entry)?;
     entry::compare(planner, &mut step, &definition.content)?;
-    adoption::check(&step)?;
-    sign_in::mark_renewal(&mut step);
-    // Every account has sign-in options, but its first push has no earlier behaviour to compare with.
-    if definition.kind != Kind::SignIn
-        || !planner.account.notes.is_empty()
-        || step.entry.old().sign_in().edition.is_given()
-    {
-        adoption::describe(&mut step);
-    }
+    sign_in::store_once(planner, &mut step);
     Ok(step)
 }
 
@@ -104,12 +90,6 @@ fn removed(planner: &mut Planner, kind: Kind, name: &Name) -> Result<Step> {
     let mut step = planner.step(kind, name)?;
     if *step.entry.note.memo.is_implied {
         step.action = Action::Forget;
-        if let Some(spec) = sign_in::withdrawn(planner, &step) {
-            step.entry.spec = spec;
-            entry::compare(planner, &mut step, &Ok(Content::None))?;
-            sign_in::mark_renewal(&mut step);
-            adoption::describe(&mut step);
-        }
         return Ok(step);
     }
     entry::remove(planner, &mut step)?;

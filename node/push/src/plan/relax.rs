@@ -1,6 +1,6 @@
 //! The definitions that are in force between two releases.
 //!
-//! Each has the edition and lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
+//! Each has the lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
 //! validation is relaxed, field by field, so that it admits the records of both releases and those that a migration
 //! has brought part of the way.
 
@@ -11,7 +11,7 @@ use crate::model::json_schema::{covers, property};
 use crate::model::kind::normal;
 use crate::model::spec::FileRules;
 use crate::model::step::Entry;
-use crate::model::{declared, edition, indexes};
+use crate::model::{declared, indexes};
 use serde_json::Value;
 
 /// The longest rule that `db` accepts.
@@ -22,7 +22,7 @@ pub fn prepared(old: &Database, new: &Database, migrates: bool) -> Database {
     merged(old, new, |old, new| prepare(old, new, migrates))
 }
 
-/// Lets `merge` work on schemas whose meaning does not depend on their editions.
+/// Lets `merge` work on schemas that say by themselves which fields they admit.
 fn merged(old: &Database, new: &Database, merge: impl Fn(&Database, &Database) -> Database) -> Database {
     let mut stage = merge(&old.with_explicit_schemas(), &new.with_explicit_schemas());
     stage.restate(&[old, new]);
@@ -31,10 +31,7 @@ fn merged(old: &Database, new: &Database, merge: impl Fn(&Database, &Database) -
 
 fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
     let mut stage = with_closed_tables(old, new);
-    if old.tables.is_empty() {
-        stage.edition = new.edition.clone();
-    }
-    let [old_types, types] = [old, new].map(Database::field_types);
+    let types = new.field_types();
     declared::before_switch(&mut stage, old, new);
     let conditions = Vec::from_iter(old.tables.values().map(|table| (&table.rules, &table.fields)));
     let conditions = to_json(&(conditions, &old.lookups)).replace('`', "");
@@ -45,19 +42,13 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
             if migrates && table.schema.is_object() {
                 table.schema.set(json_schema::defaults(&json_schema::inlined(&wanted.schema, &wanted.schema)));
                 // No later migration can change the ids that these records get.
-                if new.policy().has_integer_ids && types[name].has_integer_ids() {
+                if types[name].has_integer_ids() {
                     table.schema.edit()["properties"]["id"]["type"] = "integer".into();
                 }
             }
             continue;
         }
         widen(table, wanted, Additions::Apply);
-        // The old edition must not backfill a default that the new release gives only to new records.
-        if old.policy().defaults_backfill && !new.policy().defaults_backfill {
-            let has_default = |field: &str| old_types[name].get(field).is_some_and(|it| it.default.is_some());
-            let is_new = |field: &str| !wanted.names(field).into_iter().any(has_default);
-            table.schema.typed_mut().into_iter().for_each(|schema| json_schema::remove_defaults(schema, &is_new));
-        }
         if table.search.is_empty() && wanted.search.is_given() {
             table.search = wanted.search.clone();
         }
@@ -76,10 +67,6 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
         }
     }
     keep_ids(&mut stage, old, new);
-    // The new tables may have declarations that are mistakes under the old edition.
-    if migrates || !*new.strict || *stage.edition != *new.edition {
-        stage.strict.unset();
-    }
     stage
 }
 
@@ -118,9 +105,6 @@ fn switch(old: &Database, new: &Database) -> Database {
     hide_dropped_fields(&mut stage, old, new);
     keep_triggers(&mut stage, old);
     keep_vectors(&mut stage, old, new);
-    if stage != *new && !*old.strict {
-        stage.strict.unset();
-    }
     stage
 }
 
@@ -183,14 +167,12 @@ pub fn abandoned(old: &Database, live: &Database) -> Database {
 }
 
 /// Gives a stage the validation and indexes of the new release alone. This is for a database that would exceed a limit
-/// with those of both, or whose edition refuses a part of the other release.
+/// with those of both, or in which the rules of one release do not fit the fields of both.
 pub fn narrow(stage: &mut Database, new: &Database) {
     *stage = merged(stage, new, |stage, new| narrowed(stage.clone(), new));
 }
 
 fn narrowed(mut stage: Database, new: &Database) -> Database {
-    stage.edition = edition::key((*stage.edition).min(*new.edition));
-    stage.strict.unset();
     for (name, table) in stage.tables_mut() {
         if let Some(wanted) = new.tables.get(name) {
             table.schema.set(wanted.schema.cloned());
@@ -201,16 +183,6 @@ fn narrowed(mut stage: Database, new: &Database) -> Database {
             }
         }
     }
-    stage
-}
-
-/// Returns a standalone table before the switch: it has its old rules, and the indexes of both releases.
-pub fn prepared_table(old: &Table, new: &Table) -> Table {
-    let mut stage = Table { rules: old.rules.clone(), ..new.clone() };
-    if !old.search.is_empty() {
-        stage.search = old.search.clone();
-    }
-    indexes::keep(&mut stage, &old.indexes);
     stage
 }
 
@@ -278,7 +250,7 @@ fn keep_ids(stage: &mut Database, base: &Database, other: &Database) {
 }
 
 fn tables_with_integer_ids(database: &Database) -> Vec<String> {
-    let tables = database.field_types().into_iter().filter(|_| database.policy().has_integer_ids);
+    let tables = database.field_types().into_iter();
     tables.filter(|(_, types)| types.has_integer_ids()).map(|(name, _)| name).collect()
 }
 

@@ -1,4 +1,4 @@
-//! What an edition does with the tables and rules that a release no longer has.
+//! What becomes of the tables and rules that a release no longer has.
 
 use crate::model::database::{Database, Table};
 use crate::model::kind::normal;
@@ -15,7 +15,6 @@ pub fn closed(entry: &Entry) -> Option<Spec> {
             database.tables_mut().for_each(|(_, table)| *table = table.without_rules());
             Some(database.into())
         }
-        Spec::Table(old) if has_rules(old) => Some(old.without_rules().into()),
         Spec::Search(old) if !old.read.is_empty() => {
             Some(SearchIndex { language: old.language.clone(), ..entry.last_declared().search().clone() }.into())
         }
@@ -26,7 +25,7 @@ pub fn closed(entry: &Entry) -> Option<Spec> {
 /// Adds the tables that `db` does not let a schema leave out: those with records and references, and the tables that
 /// they refer to. Returns a warning for each.
 pub fn keep_referring_tables(new: &mut Database, live: Option<&Live>) -> Vec<String> {
-    let Some(live) = live.filter(|_| new.policy().keeps_referring_tables) else { return vec![] };
+    let Some(live) = live else { return vec![] };
     let (old, mut warnings) = (live.spec.database(), vec![]);
     let referring = live.database.declared().filter(|it| it.count.0 > 0 && !old.table(&it.name).references.is_empty());
     let mut needed = Vec::from_iter(referring.map(|table| table.name.clone()));

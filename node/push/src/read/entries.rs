@@ -4,7 +4,6 @@ use super::api;
 use super::keys::unknown;
 use crate::document::{Document, Object};
 use crate::error::Problem;
-use crate::model::edition::Policy;
 use crate::model::file::File;
 use crate::model::kind::Kind;
 use crate::model::project::{Content, Definition, Project};
@@ -13,6 +12,13 @@ use crate::tools::Tools;
 use serde_json::Value;
 
 const NAME_BYTES_MAX: usize = 64;
+/// The only version of the file.
+const EDITION: i64 = 2027;
+const OTHER_EDITION: &str = "can only be 2027, which selects nothing. Remove this line, and check with `commons push \
+                             --dry-run` what the push would change";
+const STANDALONE_TABLE: &str = "a project has no standalone tables. Write [databases.DATABASE.tables.NAME], and move the \
+                                records there with `commons db export` and `commons db import`";
+const STRICT: &str = "remove this line. Every database refuses the mistakes in its schema";
 
 impl Project {
     /// Returns what the file itself says. The files that it names are not read.
@@ -32,9 +38,9 @@ impl Project {
         } else {
             project.refuse(&["name".into()], format!("must be a text of at most {NAME_BYTES_MAX} bytes"));
         }
-        if root.edition.unset().mistyped().is_some() {
-            project
-                .refuse(&["edition".into()], "must be the number 2026 or 2027. A later edition needs a newer commons");
+        let edition = root.edition.unset();
+        if edition.is_given() && *edition != EDITION {
+            project.refuse(&["edition".into()], OTHER_EDITION);
         }
         let test = root.test.unset();
         if test.check_keys().is_err() || test.strict.mistyped().is_some() {
@@ -80,6 +86,7 @@ impl Project {
             let below = [path, std::slice::from_ref(key)].concat();
             let fitting: Vec<_> = kinds.iter().copied().filter(|kind| ["*", key].contains(&part(kind))).collect();
             let why = match value {
+                _ if below == ["tables"] => STANDALONE_TABLE.into(),
                 _ if fitting.is_empty() => unknown(key, kinds.iter().map(part).collect()),
                 Value::Object(table) => {
                     self.walk(tools, &below, table, &fitting);
@@ -95,19 +102,12 @@ impl Project {
         if let Err(error) = actors::unbuilt::check(kinds[0].service()) {
             return self.refuse(path, error.detail);
         }
-        if kinds[0] == Kind::Table && Policy::of(self.edition()).refuses_standalone_tables {
-            let why = "this edition has no standalone tables. Declare it as [databases.NAME.tables.TABLE]";
-            return self.refuse(path, why);
-        }
         let keys: Vec<Vec<String>> = kinds.iter().map(|kind| tools.keys(*kind)).collect();
         let known: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
         let before = self.mistakes.len();
         for key in table.keys().filter(|key| !known.is_empty() && !known.contains(&key.as_str())) {
             let why = match (kinds[0], key.as_str()) {
-                (Kind::Table, "renamed" | "backfill" | "dropped") => {
-                    "only the tables of a database have this. Use a migration".into()
-                }
-                (Kind::Table, "vector") => "only the tables of a database have this".into(),
+                (Kind::Database, "strict") => STRICT.into(),
                 _ => unknown(key, known.clone()),
             };
             self.refuse(&[path, std::slice::from_ref(key)].concat(), why);

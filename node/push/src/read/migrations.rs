@@ -2,7 +2,6 @@
 
 use crate::engine::{Exports, LocalEngine};
 use crate::error::{Error, Result, invalid};
-use crate::model::edition::Policy;
 use crate::model::kind::normal;
 use crate::model::migration::{self, Converter, MigrationCode, MigrationFile, number};
 use crate::model::notes::digest;
@@ -38,7 +37,7 @@ fn digest_of(file: &Path) -> Result<String, String> {
     wire::text_file::read(file).map(|text| digest(text.replace("\r\n", "\n"))).map_err(|why| why.to_string())
 }
 
-pub fn load(script: Script, engine: &LocalEngine, policy: Policy) -> Result<MigrationCode> {
+pub fn load(script: Script, engine: &LocalEngine) -> Result<MigrationCode> {
     let Some(source) = script.source else { return invalid("a migration may be at most 2 MiB") };
     if source.contains("convert") {
         let language = if script.runtime == "ts" { Language::TypeScript } else { Language::JavaScript };
@@ -55,10 +54,9 @@ pub fn load(script: Script, engine: &LocalEngine, policy: Policy) -> Result<Migr
             _ => {}
         }
     }
-    let check = if policy.scripts_need_versions { include_str!("versions.js.txt") } else { "" };
     Ok(MigrationCode::Script(Box::new(Code {
         runtime: script.runtime.into(),
-        source: (with_handler(&source, include_str!("migrate.js.txt")) + check).into(),
+        source: (with_handler(&source, include_str!("migrate.js.txt")) + include_str!("versions.js.txt")).into(),
         entrypoint: migration::ENTRYPOINT.to_string().into(),
         // Without scopes, it gets those of the token that pushes.
         scopes: vec![].into(),

@@ -12,11 +12,7 @@ pub fn complete(project: &mut Project) {
         project.mistakes.push(project.file.locate(None, &place, Problem::Invalid(why)));
     }
     let file = &project.file;
-    if file.policy().implies_sign_in
-        && !file.is_package()
-        && !file.lists_sign_in()
-        && project.entries.iter().any(has_users)
-    {
+    if !file.is_package() && !file.lists_sign_in() && project.entries.iter().any(has_users) {
         let (spec, content) = (SignIn::default().into(), Ok(Content::None));
         project.entries.push(Definition { kind: Kind::SignIn, name: vec![], path, spec, content, unlisted: vec![] });
     }

@@ -4,10 +4,9 @@
 use crate::api::calls::Reader;
 use crate::error::{Error, Result};
 use crate::fetch::work;
-use crate::model::edition::Policy;
 use crate::model::file::dotted;
 use crate::model::step::{Action, Step};
-use crate::plan::triggers::{gained, has_successor, lost, new_group, old_group, predecessor, resumes};
+use crate::plan::triggers::{gained, has_successor, lost, new_group, predecessor, resumes};
 use crate::report::{Report, count};
 
 /// What becomes of the events that have waited for a returning trigger.
@@ -84,8 +83,7 @@ pub fn find(api: &Reader, steps: &[Step], may_return: bool) -> Vec<Backlog> {
             Ok(_) => continue,
             Err(why) => format!("any events since a rollback removed it (they cannot be counted: {})", why.detail()),
         };
-        let needs_choice =
-            Policy::of(step.entry.spec.edition()).asks_about_waiting_events && (group.is_ok() || may_return);
+        let needs_choice = group.is_ok() || may_return;
         let (path, advice) = (dotted(&step.entry.path), advice(api, topic, &name));
         found.push(Backlog { path, topic: topic.into(), events, advice, needs_choice });
     }
@@ -93,21 +91,16 @@ pub fn find(api: &Reader, steps: &[Step], may_return: bool) -> Vec<Backlog> {
 }
 
 /// Warns if the events of a trigger that a rollback or a failed push removes are going to wait for it.
-pub fn warn_of_collection(api: &Reader, report: &Report, steps: &[&Step], old: &Step) {
+pub fn warn_of_collection(report: &Report, steps: &[&Step], old: &Step) {
     // A table publishes nothing for a trigger that it no longer has.
     if old.entry.old().code().is_declared_trigger() {
         return;
     }
     let Some(topic) = lost(old).filter(|_| !has_successor(steps, old)) else { return };
-    let (path, advice) = (dotted(&old.entry.path), advice(api, topic, &old_group(old)));
-    if Policy::of(old.entry.old().edition()).asks_about_waiting_events {
-        return report.warn(&format!(
-            "the events that reach the topic {topic} wait for {path}. A push that brings it back within 30 days asks \
-             whether to deliver them"
-        ));
-    }
     report.warn(&format!(
-        "if {path} is pushed again within 30 days, it gets the events that reach the topic {topic} meanwhile. {advice}"
+        "the events that reach the topic {topic} wait for {}. A push that brings it back within 30 days asks whether to \
+         deliver them",
+        dotted(&old.entry.path)
     ));
 }
 

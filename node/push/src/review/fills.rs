@@ -1,8 +1,7 @@
 //! Keeps a page of an earlier release from creating records that lack a filled field on which read access depends.
 
-use super::waiting::positions;
+use super::tested;
 use crate::model::database::Database;
-use crate::model::kind::normal;
 use crate::model::migration::Migration;
 use crate::model::step::Entry;
 
@@ -10,7 +9,7 @@ use crate::model::step::Entry;
 pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
     let (old, new) = (entry.old().database(), entry.canonical.database());
     let mut found = vec![];
-    for (name, types) in new.field_types().iter().filter(|_| new.policy().guards_filled_fields) {
+    for (name, types) in &new.field_types() {
         if [old, new].iter().any(|database| ["", "false"].contains(&database.table(name).rules.create.trim())) {
             continue;
         }
@@ -42,18 +41,7 @@ pub fn objections(entry: &Entry, pending: &[Migration]) -> Vec<String> {
 /// Returns whether a read rule or a lookup may test a field of `table`.
 fn decides_reads(database: &Database, table: &str, field: &str) -> bool {
     let rules = database.tables.iter().map(|(name, it)| (name.as_str(), it.rules.read.as_str()));
-    let lookups = database.lookups.values().filter_map(|lookup| lookup.split_once('.'));
-    let table = normal(table);
-    rules.chain(lookups).any(|(tested, text)| {
-        // The conditions inside `any` and `count` test the fields of the table that they name.
-        let reaches_table = normal(tested.trim()) == table || !positions(&normal(text), &table).is_empty();
-        positions(text, field).into_iter().any(|at| match text[..at].trim_end_matches(['"', '`']).chars().next_back() {
-            Some('$') => false,
-            // A reference can lead from any table to this one.
-            Some('.') => true,
-            _ => reaches_table,
-        })
-    })
+    tested::by_rules(database, rules, table, field)
 }
 
 #[cfg(test)]

@@ -11,4 +11,5 @@ pub mod push;
 pub mod removed_fields;
 pub mod rollback;
 mod survey;
+mod tested;
 mod waiting;

@@ -1,7 +1,6 @@
 //! Finds new code that could get records in their old form. A release changes the records in a table, but not their
 //! copies in workflow runs and the journals of retries. Published events follow renames and backfills, but no migration.
 
-use super::pinned;
 use super::waiting::{self, may_use};
 use crate::api::calls::Reader;
 use crate::fetch::work;
@@ -24,7 +23,7 @@ struct Change<'a> {
     is_in_place: bool,
 }
 
-/// Describes each changed function or workflow that could misread the copies in events or runs. Nothing tells
+/// Describes each changed function or workflow that could misread the copies in events. Nothing tells
 /// whether a retry will come, so that gets only a warning.
 pub fn readers(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     let mut found = waiting::readers(api, report, steps);
@@ -36,7 +35,7 @@ pub fn readers(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migr
             let table = database.table_name(name);
             let topics = old.topics(&database.name[0], name);
             let added = declared::added_names(old, new, live.database.retired.get(name));
-            let in_events = if live.database.upgrades_events { added.clone() } else { vec![] };
+            let in_events = added.clone();
             let mut change = Change { topics, added, in_events, is_in_place: false };
             for converter in migrations.iter().filter(|it| it.converts(&table)).filter_map(Migration::converter) {
                 change.added.extend(converter.fills.iter().map(String::as_str));
@@ -94,10 +93,7 @@ impl Change<'_> {
             .iter()
             .find(|topic| is_affected && waiting::keeps_topic(code) && *code.spec.code().topic == **topic);
         // An empty backlog proves nothing, because the table publishes until the release changes it.
-        if let Some(topic) = topic.filter(|topic| work::is_empty(api, topic) != Some(true)) {
-            return Some(format!("events that wait in the topic {topic} keep their old form"));
-        }
-        let has_runs = code.kind == Kind::Workflow && !pinned::keeps_runs(code) && code.live.as_ref()?.in_use.is_some();
-        has_runs.then(|| "records that its unfinished runs have read keep their old form".into())
+        let topic = topic.filter(|topic| work::is_empty(api, topic) != Some(true))?;
+        Some(format!("events that wait in the topic {topic} keep their old form"))
     }
 }

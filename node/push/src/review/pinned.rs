@@ -2,24 +2,16 @@
 //! use. A version's scopes decide what it may use, and its text is never searched.
 
 use crate::api::calls::Reader;
-use crate::api::code::{PinnedVersion, RunStatus};
+use crate::api::code::PinnedVersion;
 use crate::error::Result;
 use crate::fetch::work;
-use crate::model::edition::Policy;
 use crate::model::file::dotted;
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
-use crate::model::step::{Action, Entry, Step};
+use crate::model::step::{Action, Step};
 use crate::report::Report;
-use std::collections::BTreeMap;
 
-const RUNS_SHOWN: usize = 20;
 const VERSIONS_SHOWN: usize = 3;
-
-/// Returns whether the edition that a workflow will have keeps its runs from the new code.
-pub fn keeps_runs(workflow: &Entry) -> bool {
-    Policy::of(workflow.spec.edition()).pins_runs
-}
 
 /// Says what becomes of the unfinished runs of each workflow that changes.
 pub fn warn_of_runs(api: &Reader, report: &Report, steps: &[Step]) {
@@ -31,15 +23,9 @@ pub fn warn_of_runs(api: &Reader, report: &Report, steps: &[Step]) {
         if entry.kind != Kind::Workflow || step.action != Action::Update {
             continue;
         }
-        // An older node cannot list pins.
-        let Ok(pinned) = staying(api, entry) else { continue };
-        let mut warnings = Vec::from_iter(left_behind(&pinned, &upgrade_command(&entry.name[0], api.installation())));
-        let is_running = entry.live.as_ref().is_some_and(|live| live.in_use.is_some());
-        if is_running && pinned.is_empty() && !keeps_runs(entry) {
-            let risk = "without edition 2027 or the option pinned, its unfinished runs continue with the new code, \
-                        which can repeat their steps or change their decisions";
-            warnings.push(risk.into());
-        }
+        // A push must not fail for the sake of a warning.
+        let Ok(pinned) = work::pinned(api, entry) else { continue };
+        let warnings = Vec::from_iter(left_behind(&pinned, &upgrade_command(&entry.name[0], api.installation())));
         report.warn_of(step, &warnings);
     }
 }
@@ -64,32 +50,7 @@ fn listed(pinned: &PinnedVersion) -> String {
     pinned.runs.join(", ") + if pinned.more { " and more" } else { "" }
 }
 
-/// Returns the runs that are pinned, and those that the adoption of an edition is about to pin.
-fn staying(api: &Reader, workflow: &Entry) -> Result<Vec<PinnedVersion>> {
-    let mut pinned = work::pinned(api, workflow)?;
-    if !keeps_runs(workflow) || Policy::of(workflow.old().edition()).pins_runs {
-        return Ok(pinned);
-    }
-    let mut adopted: BTreeMap<u64, Vec<String>> = BTreeMap::new();
-    for status in [RunStatus::Running, RunStatus::Failed] {
-        for run in work::runs(api, &workflow.name[0], status)? {
-            adopted.entry(run.version).or_default().push(run.id);
-        }
-    }
-    adopted.retain(|version, _| pinned.iter().all(|one| one.version != *version));
-    for (version, mut runs) in adopted.into_iter().rev() {
-        let more = runs.len() > RUNS_SHOWN;
-        runs.truncate(RUNS_SHOWN);
-        // Only the scopes of the version in use are known.
-        pinned.push(PinnedVersion { version, scopes: workflow.old().code().scopes.to_vec(), runs, more });
-    }
-    Ok(pinned)
-}
-
 pub fn objections(api: &Reader, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
-    if !steps.iter().any(|step| Policy::of(step.entry.spec.edition()).pins_runs) {
-        return vec![];
-    }
     let changes = changes_of_fields(steps, migrations);
     let mut found = vec![];
     for step in steps.iter().filter(|step| step.entry.kind == Kind::Workflow && step.action != Action::Remove) {
@@ -122,7 +83,7 @@ fn of_workflow(api: &Reader, step: &Step, changes: &[String]) -> Result<Vec<Stri
     let withdraws = entry.old().code().scopes.iter().any(|scope| is_withdrawn(&scope));
     let Some(live) = entry.live.as_ref().filter(|_| withdraws || !changes.is_empty()) else { return Ok(vec![]) };
     let mut found = vec![];
-    for pinned in staying(api, entry)? {
+    for pinned in work::pinned(api, entry)? {
         let runs = listed(&pinned);
         let PinnedVersion { version, scopes, .. } = pinned;
         let reaches_records = scopes.iter().any(|scope| matches!(scope.split(':').next(), Some("*" | "db")));

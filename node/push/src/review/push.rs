@@ -14,7 +14,9 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
     let of_step = |Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
         Kind::Database => drops::objections(api, entry, migrations)
             .into_iter()
-            .chain(adoption::objection(api, entry, migrations))
+            .chain(adoption::reopened_rules(entry))
+            .chain(adoption::tested_fields(entry))
+            .chain(adoption::misfits(api, entry, entry.old(), migrations))
             .chain(fills::objections(entry, migrations))
             .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
@@ -52,13 +54,10 @@ pub fn preview(api: &Reader, report: &Report, steps: Vec<Step>, migrations: &[Mi
         }
         report.step(&step)?;
         let entry = &step.entry;
-        let found = match (entry.kind, step.action) {
-            (Kind::Database, Action::Update | Action::Leave) => {
-                survey::database(api, &entry.name[0], entry.canonical.database(), migrations)?
-            }
-            (Kind::Table, Action::Update) => survey::table(api, &entry.name[0], &entry.spec.table().indexes)?,
-            _ => continue,
-        };
+        if entry.kind != Kind::Database || !matches!(step.action, Action::Update | Action::Leave) {
+            continue;
+        }
+        let found = survey::database(api, &entry.name[0], entry.canonical.database(), migrations)?;
         report.warn_of(&step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
         samples.extend(found.samples);
     }

@@ -4,7 +4,6 @@
 use crate::api::calls::Reader;
 use crate::fetch::tables::may_have;
 use crate::model::database::Table;
-use crate::model::edition::Policy;
 use crate::model::file::dotted;
 use crate::model::json_schema::{normalised, properties};
 use crate::model::kind::Kind;
@@ -14,14 +13,11 @@ use crate::report::Report;
 
 /// Returns the findings that need `--force`, and warns of the others.
 pub fn risks(api: &Reader, report: &Report, plan: &Plan) -> Vec<String> {
-    let mut warnings = find(api, &plan.steps, &plan.pending.migrations);
+    let warnings = find(api, &plan.steps, &plan.pending.migrations);
     let mut risks = vec![];
     for step in plan.steps.iter().filter(|step| step.entry.is_installation()) {
         let found = find(&api.inside(&step.entry.name[0]), &step.inner, &step.migrations);
         risks.extend(found.iter().map(|why| format!("{why}. First push the version of the package that declares it")));
-    }
-    if !Policy::of(plan.edition).guards_fields_of_packages {
-        warnings.append(&mut risks);
     }
     warnings.iter().for_each(|why| report.warn(why));
     risks

@@ -1,6 +1,6 @@
 //! Finds the reasons why today's data does not fit an earlier set-up.
 
-use super::{outdated, survey};
+use super::{adoption, outdated, survey};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::fetch::{self, conversions};
@@ -50,10 +50,10 @@ fn of_steps(api: &Reader, report: &Report, steps: &[Step], earlier: &Earlier) ->
                 [survey.misfits, survey.duplicates, repeated_backfills(api, entry), exposed_fields(api, entry, earlier)]
                     .concat()
             }
-            Kind::Table => survey::table(api, &entry.name[0], &entry.spec.table().indexes)?.duplicates,
             _ => Vec::from_iter(earlier.newer_state(entry)),
         };
         found.extend(reasons.iter().map(|why| format!("{}: {why}", dotted(&entry.path))));
+        found.extend(adoption::tested_fields(entry));
     }
     Ok(found)
 }

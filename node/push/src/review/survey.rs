@@ -9,7 +9,7 @@ use crate::document::{Map, to_value};
 use crate::engine::LocalEngine;
 use crate::error::{Error, Result};
 use crate::fetch;
-use crate::model::database::{Database, Index, Table};
+use crate::model::database::{Database, Table};
 use crate::model::kind::normal;
 use crate::model::migration::{Converted, Converter, Migration, Put, without_later_backfills};
 use sdk::runtime::Run;
@@ -63,8 +63,7 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
         let old = live.spec.database().table(&table);
         let is_unenforced = state.indexes.iter().any(|index| index.unique && !index.ready);
         let is_converted = surveyor.stages.iter().any(|stage| stage.table == table);
-        let is_same = has_same_constraints(old, &new) && live.spec.database().edition == proposed.edition;
-        if !is_unenforced && !is_converted && is_same {
+        if !is_unenforced && !is_converted && has_same_constraints(old, &new) {
             continue;
         }
         for (field, to) in new.references.iter().filter(|_| new.references != old.references) {
@@ -77,7 +76,7 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
         }
         fetch::tables::export(api, name, &table, |records| surveyor.add(&table, records, 0))?;
     }
-    let mut survey = surveyor.finish(|table| format!("tables.{table}: "));
+    let mut survey = surveyor.finish();
     if !survey.misfits.is_empty() || !survey.duplicates.is_empty() {
         let scripts = pending.iter().filter(|migration| migration.converter().is_none());
         survey
@@ -97,17 +96,9 @@ fn has_same_constraints(old: &Table, new: &Table) -> bool {
         && old.dropped == new.dropped
 }
 
-/// Finds the duplicates that would block the unique ones among the `indexes` of a standalone table.
-pub fn table(api: &Reader, name: &str, indexes: &[Index]) -> Result<Survey> {
-    let unique = Vec::from_iter(indexes.iter().filter(|index| *index.unique).cloned());
-    if unique.is_empty() {
-        return Ok(Survey::default());
-    }
-    let mut database = Database::default();
-    database.tables.edit().insert("t".into(), Table { indexes: unique.into(), ..Table::default() });
-    let mut surveyor = Surveyor::new(api, &database)?;
-    fetch::tables::scan(api, name, |records| surveyor.add("t", records, 0))?;
-    Ok(surveyor.finish(|_| String::new()))
+/// Returns the start of the lines about a table.
+pub fn place(table: &str) -> String {
+    format!("tables.{table}: ")
 }
 
 fn id_of(record: &Value) -> String {
@@ -303,8 +294,7 @@ impl<'a> Surveyor<'a> {
         Ok(after)
     }
 
-    /// `place` gives the start of the lines about a table.
-    fn finish(self, place: impl Fn(&str) -> String) -> Survey {
+    fn finish(self) -> Survey {
         let mut survey = self.survey;
         // After a failure, the counts would include records that the corrected function repairs.
         if !survey.failures.is_empty() {

@@ -1,7 +1,6 @@
 //! Finds code that starts to use a field too soon: an earlier release has renamed or filled the field, but the code
 //! still has work from before that release, whose records lack it.
 
-use super::pinned;
 use crate::api::calls::Reader;
 use crate::api::code::{RunStatus, WorkflowRun};
 use crate::error::{Error, Result};
@@ -42,9 +41,6 @@ fn objection(api: &Reader, report: &Report, code: &Entry) -> Result<Option<Strin
             )));
         }
         if let Some(id) = older_run(api, code, RunStatus::Running, since)? {
-            if !pinned::keeps_runs(code) {
-                return Ok(Some(format!("{change}, but its unfinished run {id} may have records that lack it")));
-            }
             report.warn(&format!(
                 "{} {change}, so its run {id} may misread records if it is upgraded",
                 dotted(&code.path)
@@ -157,7 +153,7 @@ mod tests {
             ("order-1", created),
         ] {
             assert_eq!(
-                origin(&WorkflowRun { id: id.into(), created: created.into(), version: 1 }),
+                origin(&WorkflowRun { id: id.into(), created: created.into() }),
                 Some(expected.parse().unwrap()),
                 "{id}"
             );

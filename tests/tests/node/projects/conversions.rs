@@ -106,7 +106,7 @@ async fn migrations_of_one_table_apply_in_order_and_include_the_writes_after_a_f
     project.write("migrations/3-cents.js", conversion("", "return { price: BigInt(record.price) * 100n }"))?;
     let calls = "await commons.call('db', 'Delete', { table: 'shop/items', id: '2' });
         await commons.call('db', 'Create', { table: 'shop/items', record: { id: '4', price: 1 } });
-        await commons.call('db', 'Update', { table: 'shop/items', id: '4', record: { label: 'free' } })";
+        await commons.call('db', 'Update', { table: 'shop/items', id: '4', record: { label: 'free' }, where: 'price == 1' })";
     project.write("migrations/4-script.js", script(calls))?;
     project.write(
         "migrations/5-split.js",
@@ -273,7 +273,7 @@ async fn a_script_that_reads_and_writes_resumes_exactly_after_an_exception_and_a
         for (const { id, price } of page.records) {
             if (id == 5 && !(await commons.call('db', 'Count', { table: 'shop/parts' })).count) throw new Error('halfway');
             if (id == 15) await new Promise((go) => setTimeout(go, 1500));
-            await commons.call('db', 'Update', { table: 'shop/items', id, record: { price: price * 100 } }, { key: id });
+            await commons.call('db', 'Update', { table: 'shop/items', id, record: { price: price * 100 }, where: `price == ${price}` }, { key: id });
         }
         return { resume: page.cursor };
     }";
@@ -342,7 +342,7 @@ async fn a_field_is_not_dropped_if_its_conversion_leaves_records_that_do_not_fit
 }
 
 #[tokio::test]
-async fn the_doctor_reports_an_interrupted_conversion_and_a_push_warns_if_it_was_cancelled() -> Result<()> {
+async fn the_doctor_reports_an_interrupted_conversion_and_a_push_refuses_it_once_it_was_cancelled() -> Result<()> {
     let mut clock = tests::faults::FastForward::new()?;
     let node = clock.install(Setup::new(Verb::Start)?.arg("--groups").arg("2")).start().await?;
     let project = shop(&node, "interrupted", 2).await?;
@@ -366,7 +366,7 @@ async fn the_doctor_reports_an_interrupted_conversion_and_a_push_warns_if_it_was
 
     project.call("db.Convert", json!({"table": "shop/items", "step": "cancel"})).await?;
     std::fs::remove_file(project.folder.join("migrations/2-fails.js"))?;
-    assert_has(&project.run("push")?.err, &["1-cents was cancelled", "misses any edits", "made 1 change"]);
+    assert_has(&project.refused("push")?, &["1-cents", "it was cancelled", "--rerun"]);
     node.check_no_panic()
 }
 
@@ -376,7 +376,7 @@ async fn a_table_that_waits_for_a_long_script_of_its_push_is_not_reported_as_int
     let project = shop(&node, "patient", 1).await?;
     project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
     let endless = "export async function migrate(step = 0) {
-        await commons.call('db', 'Update', { table: 'shop/items', id: '1', record: { step } });
+        await commons.call('db', 'Update', { table: 'shop/items', id: '1', record: { step }, where: 'price == 100' });
         await new Promise((wake) => setTimeout(wake, 8000));
         return { resume: step + 1 };
     }";
@@ -390,8 +390,7 @@ async fn a_table_that_waits_for_a_long_script_of_its_push_is_not_reported_as_int
 async fn a_retry_cannot_save_a_record_that_was_returned_before_a_migration() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "returned").await?;
-    project
-        .write("commons.toml", format!("edition = 2027\n{FILE}[functions.double]\nfile = 'f.js'\nscopes = ['db']"))?;
+    project.write("commons.toml", format!("{FILE}[functions.double]\nfile = 'f.js'\nscopes = ['db']"))?;
     let code = "export default async ({ body: { table } }) => {
         const { id, record } = await commons.call('db', 'Create', { table, record: { price: 1 }, returning: true });
         const { count } = await commons.call('db', 'Count', { table: 'shop/items', query: 'price == 100' });

@@ -1,8 +1,6 @@
 //! What a push does about unique indexes that fail and about misspelt fields.
 
 use super::*;
-use std::time::Duration;
-use tests::wait;
 
 #[tokio::test]
 async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_duplicates() -> Result<()> {
@@ -12,12 +10,12 @@ async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_dup
         let indexes = format!("indexes = [{{ fields = [\"{field}\"], unique = true }}]");
         project.write(
             "commons.toml",
-            format!("[tables.plain]\n{indexes}\n[databases.app.tables.people]\n{indexes}\n{more}"),
+            format!("[databases.other.tables.plain]\n{indexes}\n[databases.app.tables.people]\n{indexes}\n{more}"),
         )
     };
     let create = async |mail: &str| {
         let mut reasons = vec![];
-        for table in ["plain", "app/people"] {
+        for table in ["other/plain", "app/people"] {
             let created = project.call("db.Create", json!({ "table": table, "record": { "mail": mail } })).await;
             reasons.extend(created.err().map(|error| format!("{error:#}").contains("not_unique")));
         }
@@ -38,7 +36,7 @@ async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_dup
     assert_eq!(create("b").await, [true; 2], "the old indexes still hold");
 
     let migration = r#"export async function migrate() {
-        for (const table of ["plain", "app/people"]) {
+        for (const table of ["other/plain", "app/people"]) {
             const { records } = await commons.call("db", "Read", { table, query: "mail == 'A'" });
             await commons.call("db", "Delete", { table, id: records[0].id });
         }
@@ -52,51 +50,37 @@ async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_dup
 }
 
 #[tokio::test]
-async fn a_misspelt_field_gets_a_warning_and_is_refused_in_a_strict_database() -> Result<()> {
+async fn a_misspelt_field_is_refused_in_a_rule_and_in_a_query() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "typos").await?;
-    let set = |is_strict: bool, field: &str| {
+    let set = |field: &str| {
         let function = "[functions.read]\nfile = \"read.js\"\nscopes = [\"db\"]";
         let table = format!(
             "schema = {{ properties.title = {{}}, additionalProperties = false }}\nrules.read = \"{field} == 1\""
         );
-        project.write(
-            "commons.toml",
-            format!("{function}\n[databases.app]\nstrict = {is_strict}\n[databases.app.tables.posts]\n{table}"),
-        )
+        project.write("commons.toml", format!("{function}\n[databases.app.tables.posts]\n{table}"))
     };
     let read = json!({ "table": "app/posts", "query": "titel == 1" });
     project.write("read.js", format!("export default () => commons.call('db', 'Read', {read})"))?;
-    set(false, "titel")?;
-    assert_has(&project.run("push")?.err, &["warning: databases.app", "titel", "made 2 changes"]);
-    assert_has(&project.run("push --dry-run")?.err, &["warning: databases.app", "titel", "up to date"]);
-    let (token, request) = (project.http.token.clone().unwrap_or_default(), read.to_string());
-    let call = || commons_in(vec![], ["--node", &project.node, "--token", &token, "call", "db", "Read", &request]);
-    assert_has(&call()?.err, &["warning:", "title"]);
-    project.call("function.Call", json!({ "name": "read", "request": {} })).await?;
-    let is_logged = || async {
-        Ok(project.call("function.Logs", json!({ "name": "read" })).await?.to_string().contains("titel").then_some(()))
-    };
-    wait::until("the warning in the log", Duration::from_secs(60), is_logged).await?;
-
-    set(true, "titel")?;
+    set("titel")?;
     assert_has(&project.refused("push")?, &["titel", "nothing was changed"]);
-    set(true, "title")?;
-    assert_has(&project.done("push")?, &["strict"]);
-    assert_eq!(call()?.code, Some(1));
-    let copy = project.with_folder("copy");
-    copy.done("pull")?;
-    assert_has(&std::fs::read_to_string(copy.folder.join("commons.toml"))?, &["[databases.app]\nstrict = true"]);
+    set("title")?;
+    project.done("push")?;
+    let (token, request) = (project.http.token.clone().unwrap_or_default(), read.to_string());
+    let called = commons_in(vec![], ["--node", &project.node, "--token", &token, "call", "db", "Read", &request])?;
+    assert!(called.code == Some(1) && called.err.contains("title"), "{called:?}");
+    let in_code = project.call("function.Call", json!({ "name": "read", "request": {} })).await;
+    assert_has(&format!("{:#}", in_code.unwrap_err()), &["titel"]);
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn renaming_an_indexed_field_of_a_strict_database_asks_for_prune() -> Result<()> {
+async fn renaming_an_indexed_field_asks_for_prune() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "renamed").await?;
     let set = |field: &str, indexed: &str| {
         let table = format!("schema.properties.{field} = {{}}\nindexes = [{{ fields = [\"{indexed}\"] }}]");
-        project.write("commons.toml", format!("[databases.app]\nstrict = true\n[databases.app.tables.people]\n{table}"))
+        project.write("commons.toml", format!("[databases.app.tables.people]\n{table}"))
     };
     set("email", "email")?;
     project.done("push")?;

@@ -82,8 +82,6 @@ async fn declared_changes_reach_indexes_sql_files_and_types() -> Result<()> {
 
     project.write("commons.toml", BEFORE)?;
     assert_has(&project.refused("push")?, &["zip is the old name of code"]);
-    project.write("commons.toml", format!("[tables.plain]\n{CHANGES}"))?;
-    assert_has(&project.refused("push")?, &["only the tables of a database"]);
     project.write("commons.toml", AFTER)?;
     project.done("push")?;
     assert_eq!(project.call("db.Read", json!({"table": "app/posts"})).await?["records"], exported);
@@ -125,9 +123,9 @@ async fn an_older_migration_uses_an_old_name_and_a_reference_that_the_same_push_
     project.done("push")?;
     project.call("db.Create", json!({"table": "app/posts", "record": {"id": "a", "zip": "1", "legacy": "a"}})).await?;
     let migration = r#"export async function migrate() {
-        const { records } = await commons.call("db", "Read", { table: "app/posts", expand: ["legacy"] });
+        const { records, versions } = await commons.call("db", "Read", { table: "app/posts", expand: ["legacy"] });
         const { _expand, ...record } = records[0];
-        await commons.call("db", "Update", { table: "app/posts", record: { ...record, zip: _expand.legacy.zip + 0 } });
+        await commons.call("db", "Update", { table: "app/posts", record: { ...record, zip: _expand.legacy.zip + 0 }, if_version: versions[0] });
     }"#;
     project.write("migrations/1-zip.js", migration)?;
     project.write("commons.toml", [AFTER, CHANGES].concat())?;
@@ -167,7 +165,7 @@ async fn a_rollback_neither_opens_a_backfilled_field_nor_fills_later_records() -
     let project = Project::new(&node, "filled").await?;
     let push = |keys: &str| {
         let closed = "schema.additionalProperties = false\nschema.properties.title = {}";
-        let file = format!("[databases.app]\nstrict = true\n[databases.app.tables.posts]\n{closed}\n{keys}");
+        let file = format!("[databases.app.tables.posts]\n{closed}\n{keys}");
         project.write("commons.toml", file).and_then(|()| project.done("push"))
     };
     let role = "schema.properties.role = {}\nfields.role = 'server'";
@@ -339,7 +337,8 @@ async fn dead_letters_are_replayed_with_a_renamed_field_and_repeat_no_write() ->
     let node = node().await?;
     let project = Project::new(&node, "replayed").await?;
     let gate = "await commons.secret.get({ key: 'open' })";
-    let save = |table: &str, record: &str| format!("await commons.db.create({{ table: '{table}', record: {record} }})");
+    let save =
+        |table: &str, record: &str| format!("await commons.db.create({{ table: 'out/{table}', record: {record} }})");
     let handler = |body: String| format!("export default async ({{ body }}) => {{ {body}; return {{}} }}");
     // This function has written the whole record before it fails, so its retry must make the same write.
     let copier = handler(format!("{}; {gate}; {}", save("copies", "{ of: body.record }"), save("ends", "{ n: 1 }")));
@@ -350,6 +349,7 @@ async fn dead_letters_are_replayed_with_a_renamed_field_and_repeat_no_write() ->
         let settings = "topic = 'posts'\nmax_attempts = 1\nscopes = ['db', 'secret']";
         let consumers = ["log", "copy"].map(|name| format!("[functions.{name}]\nfile = '{name}.js'\n{settings}\n"));
         let table = format!("[databases.app.tables.posts]\ntopic = 'posts'\n{keys}\n");
+        let table = table + "[databases.out.tables]\nlogs = {}\ncopies = {}\nends = {}\n";
         project.write("commons.toml", table + &consumers.concat())?;
         project.done("push")
     };
@@ -368,9 +368,9 @@ async fn dead_letters_are_replayed_with_a_renamed_field_and_repeat_no_write() ->
     for group in ["function:log", "function:copy"] {
         project.call("event.ReplayDeadLetters", json!({"topic": "posts", "group": group, "all": true})).await?;
     }
-    assert_eq!(until_listed("db.Read", json!({"table": "logs"}), "records", 1).await?[0]["value"], 7);
-    until_listed("db.Read", json!({"table": "ends"}), "records", 1).await?;
-    assert_eq!(project.call("db.Count", json!({"table": "copies"})).await?["count"], 1);
+    assert_eq!(until_listed("db.Read", json!({"table": "out/logs"}), "records", 1).await?[0]["value"], 7);
+    until_listed("db.Read", json!({"table": "out/ends"}), "records", 1).await?;
+    assert_eq!(project.call("db.Count", json!({"table": "out/copies"})).await?["count"], 1);
     node.check_no_panic()
 }
 
@@ -396,12 +396,12 @@ fn the_types_leave_out_a_global_that_the_project_declares() -> Result<()> {
 #[test]
 fn the_types_return_integer_ids_as_text_and_take_numbers() -> Result<()> {
     let setup = Setup::new(Verb::Start)?;
-    let project = r#"edition = 2027
+    let project = r#"
         [databases.shop.tables.staff]
         schema.properties = { id = { type = "integer" }, boss = { type = "integer" } }
         references.boss = "staff""#;
     std::fs::write(setup.folder().join("commons.toml"), project)?;
     let types = commons_in(vec![], ["types", setup.folder().display().to_string().as_str()])?.out;
-    assert_has(&types, &["id: string", "boss?: string", "boss?: (number | string)", "edition: 2027"]);
+    assert_has(&types, &["id: string", "boss?: string", "boss?: (number | string)"]);
     Ok(())
 }

@@ -86,7 +86,7 @@ async fn a_push_warns_of_a_script_whose_secret_was_deleted_and_of_one_that_runs_
     let key = key.get("name").unwrap_or(&key);
     let stored = project.call("secret.Get", json!({ "key": key })).await?;
     project.call("secret.Delete", json!({ "key": key })).await?;
-    assert_has(&project.run("push --dry-run")?.err, &["2-credit has already run", "would make 1 change"]);
+    assert_has(&project.run("push --dry-run")?.err, &["2-credit has lost its secret", "up to date"]);
 
     // The notes of 0.1.2 do not say which migrations came before.
     let mut note: Value = serde_json::from_str(stored["value"].as_str().context("no note")?)?;

@@ -1,12 +1,13 @@
 //! Tests `commons push` and `commons pull` against a real node.
 
+mod adoption;
 mod apps;
 mod conversions;
 mod databases;
 mod declared;
 mod declared_triggers;
-mod editions;
 mod environments;
+mod guards;
 mod migrations;
 mod noise;
 mod releases;

@@ -10,7 +10,7 @@ use tests::http::Http;
 async fn the_request_log_hides_the_push_and_names_users_and_files() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "desk").await?;
-    project.write("commons.toml", "edition = 2027\n[functions.close]\nfile = 'code/server.ts'\nend_users = true")?;
+    project.write("commons.toml", "[functions.close]\nfile = 'code/server.ts'\nend_users = true")?;
     project.write("code/server.ts", "export default () => {\n  throw new Error('jammed');\n};")?;
     project.done("push")?;
     let token = project.http.token.as_deref().context("no token")?;

@@ -47,7 +47,7 @@ impl Project {
         Ok(listed["releases"].as_array().context("no releases")?.iter().map(|it| it[field].clone()).collect())
     }
 
-    async fn visitor(&self) -> Result<Project> {
+    pub(super) async fn visitor(&self) -> Result<Project> {
         let made = self.call("account.CreatePublishableToken", json!({ "scopes": ["db"] })).await?;
         Ok(Project { http: Http::new(self.http.at, made["secret"].as_str().map(String::from)), ..self.clone() })
     }
@@ -91,7 +91,7 @@ async fn the_old_release_keeps_serving_after_a_failure_in_any_stage() -> Result<
 
     // The old code can still edit a record to which a failed migration has added a field.
     project.post(json!({ "id": "a", "title": "a" })).await?;
-    let edit = |record: Value| json!({ "table": "app/posts", "id": "a", "record": record });
+    let edit = |record: Value| json!({ "table": "app/posts", "id": "a", "record": record, "where": "id == 'a'" });
     let adds = format!("await commons.call('db', 'Update', {})", edit(json!({ "name": "a" })));
     project.write("migrations/1-half.js", format!("export async function migrate() {{ {adds}; throw 'half' }}"))?;
     assert_has(&project.refused("push")?, &["half", "at the stage migrate. The previous release keeps serving"]);
@@ -187,7 +187,7 @@ async fn two_releases_arrive_in_one_push_and_an_old_checkout_needs_force() -> Re
         additionalProperties = false"##;
     project.write("commons.toml", newest)?;
     for (name, record) in [("1-status", json!({ "status": "open" })), ("2-minutes", json!({ "minutes": 5 }))] {
-        let request = json!({ "table": "app/posts", "id": "a", "record": record });
+        let request = json!({ "table": "app/posts", "id": "a", "record": record, "where": "id == 'a'" });
         let script = format!("export async function migrate() {{ await commons.call('db', 'Update', {request}) }}");
         project.write(&format!("migrations/{name}.js"), script)?;
     }

@@ -89,7 +89,7 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
         ensure!(ran.status.success(), "{ran:?}");
         Ok(String::from_utf8(ran.stdout)?.trim().to_string())
     };
-    project.write("commons.toml", "[tables.logs]")?;
+    project.write("commons.toml", "[databases.logs.tables.logs]")?;
     for args in ["init", "add .", "-c user.name=a -c user.email=a@example.com commit --no-gpg-sign -m first"] {
         git(args)?;
     }
@@ -97,7 +97,7 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
     assert_eq!(reader.done("push")?, "");
     let mut counts = vec![];
     for level in 0..5 {
-        project.write("commons.toml", format!("[tables.logs]\nrules.read = 'level == {level}'"))?;
+        project.write("commons.toml", format!("[databases.logs.tables.logs]\nrules.read = 'level == {level}'"))?;
         project.done("push")?;
         counts.push(project.call("secret.List", json!({})).await?["keys"].as_array().map(Vec::len));
     }
@@ -105,34 +105,37 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
     let commit = git("rev-parse HEAD")?;
     assert_eq!(reader.releases("commit")?[4..], [format!("{commit}-dirty"), commit]);
     assert_eq!(reader.releases("token")?[0], project.call("account.Whoami", json!({})).await?["token"]);
-    assert_eq!(reader.releases("changes")?[0], json!(["update tables.logs"]));
+    assert_eq!(reader.releases("changes")?[0], json!(["update databases.logs"]));
 
     // A checkout that lacks the newest commit may write a new rule, but not bring back one that was replaced.
     let drops = "[databases.a.tables.t]\ndropped = ['fax']";
     project.write("commons.toml", drops)?;
     project.done("push")?;
-    project.write("commons.toml", "[databases.a.tables.t]\n[tables.logs]\nrules.read = 'level == 9'")?;
+    project.write("commons.toml", "[databases.a.tables.t]\n[databases.logs.tables.logs]\nrules.read = 'level == 9'")?;
     git("-c user.name=a -c user.email=a@example.com commit --no-gpg-sign -am second")?;
     project.done("push")?;
     git("checkout HEAD~1")?;
-    project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 0'")?;
+    project.write("commons.toml", "[databases.logs.tables.logs]\nrules.read = 'level == 0'")?;
     assert_has(&project.refused("push")?, &["would bring back earlier access: who may read logs", "--force"]);
     project.done("push --force --dry-run")?;
     project.write("commons.toml", drops)?;
     assert_has(&project.refused("push")?, &["t.fax loses its values", "--force"]);
-    project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 10'")?;
+    project.write("commons.toml", "[databases.logs.tables.logs]\nrules.read = 'level == 10'")?;
     project.done("push")?;
 
-    // A shallow clone cannot show that it has the newest commit, so it gets a warning.
+    // A shallow clone cannot show that it has the newest commit, so it cannot bring an earlier rule back either.
     git("-c user.name=a -c user.email=a@example.com commit --no-gpg-sign -am third")?;
     git("clone --no-local --depth 1 . ../shallow")?;
     let shallow = project.with_folder("shallow");
     for (level, is_earlier) in [(11, false), (0, true)] {
-        shallow.write("commons.toml", format!("[tables.logs]\nrules.read = 'level == {level}'"))?;
+        shallow.write("commons.toml", format!("[databases.logs.tables.logs]\nrules.read = 'level == {level}'"))?;
         let pushed = shallow.run("push --dry-run")?;
-        assert_eq!((pushed.code, pushed.err.contains("brings back earlier access")), (Some(0), is_earlier));
+        assert_eq!(
+            (pushed.code != Some(0), pushed.err.contains("bring back earlier access")),
+            (is_earlier, is_earlier)
+        );
     }
-    shallow.write("commons.toml", format!("edition = 2027\n{drops}"))?;
+    shallow.write("commons.toml", drops)?;
     assert_has(&shallow.refused("push")?, &["t.fax loses its values", "--unshallow"]);
     node.check_no_panic()
 }

@@ -85,7 +85,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     assert_has(&templates, &[&format!("{}welcome", url.as_str().context("the app has no URL")?)]);
     let config = node.caller().get("/apps/shop/commons.json").await?.json()?;
     let page = Http::new(node.http(), config["token"].as_str().map(String::from));
-    assert_eq!(page.call("/v1/db/Read", &json!({ "table": "logs" })).await?.code, 200);
+    assert_eq!(page.call("/v1/db/Read", &json!({ "table": "my_shop/logs" })).await?.code, 200);
     assert_eq!(page.call("/v1/secret/List", &json!({})).await?.code, 403);
 
     // When a secret changes, the next push must update the provider and the schedule, which hold copies of its old

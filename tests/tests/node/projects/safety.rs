@@ -2,7 +2,7 @@
 
 use super::*;
 
-const MISTAKES: &str = r#"[tables.fine]
+const MISTAKES: &str = r#"[databases.fine]
 [databases.app.tables.tasks]
 rules.read = "true"
 rules.create = "owner == "
@@ -58,9 +58,9 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
     // If the token's scopes allow only the first of two changes, the push makes neither.
     let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
     let weak = Project { http: weak, ..project.with_folder("weak") };
-    weak.write("commons.toml", "[tables.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
+    weak.write("commons.toml", "[databases.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
     assert_has(&weak.refused("push")?, &["commons.toml:2: files", "space:write"]);
-    assert_eq!(project.call("db.ListTables", json!({})).await?["tables"], json!([]));
+    assert_eq!(project.call("db.ListDatabases", json!({})).await?["databases"], json!([]));
     assert_eq!(project.call("secret.List", json!({})).await?["keys"], json!([]));
     node.check_no_panic()
 }
@@ -71,9 +71,6 @@ rules = { read = "true", delete = "true" }
 indexes = [{ fields = ["title"], unique = true }]
 [databases.app.tables.old]
 [databases.gone.tables.old]
-[tables.logs]
-rules.read = "true"
-indexes = [{ fields = ["level"] }]
 [search.products]
 read = "true"
 [files."mine/"]
@@ -108,7 +105,7 @@ async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_no
     }
     let reminder = json!({ "id": "reminder", "name": "a", "interval": "@yearly", "callback": "http://127.0.0.1:9/" });
     project.call("cron.Schedule", reminder).await?;
-    let tables = ["app/tasks", "app/old", "gone/old", "logs"];
+    let tables = ["app/tasks", "app/old", "gone/old"];
     for table in tables {
         project.call("db.Create", json!({ "table": table, "record": { "title": "a" } })).await?;
     }
@@ -125,11 +122,12 @@ async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_no
         &pushed,
         &["tables.tasks.rules.delete: removed", "the index title of tables.tasks is not", "keep functions.mine"],
     );
-    assert!(!pushed.contains("remove "), "{pushed}");
+    // Rules for files hold no data, so they end without `--prune`.
+    assert!(pushed.contains("remove files") && pushed.matches("remove ").count() == 1, "{pushed}");
     let tasks = json!({ "rules": { "read": "true" }, "indexes": [{ "fields": ["title"], "unique": true }] });
     let described = project.call("db.DescribeDatabase", json!({ "database": "app" })).await?;
     assert_eq!(described["tables"], json!({ "tasks": tasks, "old": {} }));
-    assert_has(&project.done("push --prune --dry-run")?, &["remove functions.mine", "remove files"]);
+    assert_has(&project.done("push --prune --dry-run")?, &["remove functions.mine"]);
     assert_eq!(names("function.List", "functions", "name").await?, ["mine", "other"]);
 
     assert_has(&project.done("push --prune")?, &["keep topics.jobs.groups.busy", "remove topics.idle.groups.idle"]);
@@ -139,8 +137,6 @@ async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_no
     assert_eq!(names("search.ListIndexes", "indexes", "count").await?, [1]);
     assert!(!names("user.ListMailTemplates", "templates", "subject").await?.contains(&json!("Mine")));
     assert_eq!(project.call("search.ReadRules", json!({ "index": "products" })).await?["read"], "");
-    assert_eq!(project.call("db.ReadRules", json!({ "table": "logs" })).await?["read"], "");
-    assert_eq!(project.call("db.DescribeTable", json!({ "table": "logs" })).await?["indexes"], json!([]));
     for table in tables {
         assert_eq!(project.call("db.Count", json!({ "table": table })).await?["count"], 1, "{table}");
     }

@@ -3,8 +3,7 @@
 use super::*;
 
 const SITE: &str = "apps.site = { folder = 'site', publishable = ['user'] }\n";
-const API: &str = "edition = 2027
-api = { name = 'club-api', main = 'api.js', scopes = ['cache'] }
+const API: &str = "api = { name = 'club-api', main = 'api.js', scopes = ['cache'] }
 endpoints.Check = { end_users = true, errors = { uninvited = 403 }, request.properties.proof.type = 'string' }
 ";
 const CHECK: &str = "export async function Check({ proof }) {
@@ -22,9 +21,9 @@ impl Project {
         Ok(project)
     }
 
-    async fn sign_in_options(&self) -> Result<Value> {
+    async fn admits_guests(&self) -> Result<Value> {
         let options = self.call("user.GetSignInOptions", json!({})).await?["options"].take();
-        Ok(json!([options["edition"], options["guests"]]))
+        Ok(options["guests"].clone())
     }
 }
 
@@ -33,31 +32,41 @@ fn ada(proof: &str) -> Value {
 }
 
 #[tokio::test]
-async fn the_edition_reaches_the_sign_in_options_and_keeps_those_that_were_set_by_hand() -> Result<()> {
+async fn a_project_with_users_keeps_the_options_that_were_set_by_hand() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "club").await?;
     project.write("site/index.html", "hello")?;
     project.call("user.SetSignInOptions", json!({"options": {"guests": true}})).await?;
     let listed = "[sign_in]\nguests = true\ngrowing_waits = false\nmax_session_seconds = 3600";
-    for (edition, more, command, expected) in [
-        (2026, "", "push", json!([0, true])),
-        (2027, "", "push --prune", json!([2027, true])),
-        (2027, "", "rollback", json!([0, true])),
-        (2027, "", "push --prune", json!([2027, true])),
-        (2026, "", "push --prune", json!([0, true])),
-        (2027, listed, "push", json!([2027, true])),
-        (2027, "", "push", json!([2027, true])),
-        (2027, "", "push --prune", json!([2027, false])),
-        (2027, "", "rollback", json!([2027, true])),
+    for (more, command, expected) in [
+        ("", "push --prune", true),
+        (listed, "push", true),
+        ("", "push", true),
+        ("", "push --prune", false),
+        ("", "rollback", true),
     ] {
-        project.write("commons.toml", format!("edition = {edition}\n{SITE}{more}"))?;
+        project.write("commons.toml", format!("{SITE}{more}"))?;
         project.done(command)?;
-        assert_eq!(project.sign_in_options().await?, expected, "{edition} {more} {command}");
+        assert_eq!(project.admits_guests().await?, expected, "{more} {command}");
     }
     let copy = project.with_folder("copy");
     copy.done("pull")?;
     assert_has(&std::fs::read_to_string(copy.folder.join("commons.toml"))?, &Vec::from_iter(listed.lines()));
     assert!(!copy.done("push")?.contains("sign_in"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_project_with_users_refuses_common_passwords_from_servers_too() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "club").await?;
+    let user = |name: &str| json!({"username": name, "email": format!("{name}@example.com"), "password": "password1"});
+    project.call("user.Create", user("early")).await?;
+    project.write("site/index.html", "hello")?;
+    project.write("commons.toml", SITE)?;
+    assert_has(&project.done("push")?, &["renew sign_in"]);
+    assert_eq!(project.http.call("/v1/user/Create", &user("late")).await?.json()?["reason"], "weak_password");
+    assert_eq!(project.done("push")?, "");
     Ok(())
 }
 

@@ -79,7 +79,7 @@ async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it
     project.write("commons.toml", "")?;
     assert_eq!(project.done("push --prune")?, "remove functions.charge");
     project.order(100).await?;
-    project.done("rollback")?;
+    project.done("rollback --waiting-events deliver")?;
     project.reaches("111", 0).await?;
     node.check_no_panic()
 }
@@ -133,7 +133,7 @@ async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_res
     limited.push_consumer("pay", "")?;
     limited.done("rollback")?;
     project.order(1).await?;
-    limited.push_consumer("pay", "")?;
+    limited.done("push --waiting-events deliver")?;
     project.reaches("1", 0).await?;
 
     // This push fails after it has made a reservation of its own.
@@ -149,23 +149,22 @@ async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_res
 async fn the_events_that_wait_for_a_rolled_back_consumer_are_reported_and_can_be_skipped() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "inline").await?;
-    project.write("commons.toml", "[tables.logs]")?;
+    project.write("commons.toml", "[databases.logs]")?;
     project.done("push")?;
     project.push_consumer("pay", "")?;
     for command in ["rollback --dry-run", "rollback"] {
-        assert_has(&project.run(command)?.err, &["if functions.pay is pushed again", "DeleteGroup"]);
+        assert_has(&project.run(command)?.err, &["wait for functions.pay", "asks whether to deliver them"]);
     }
     project.order(1).await?;
-    assert_has(&project.run("push")?.err, &["functions.pay starts in the topic orders with 1 waiting event."]);
+    assert_has(
+        &project.run("push --waiting-events deliver")?.err,
+        &["functions.pay starts in the topic orders with 1 waiting event"],
+    );
     project.reaches("1", 0).await?;
 
     project.done("rollback")?;
     project.order(10).await?;
-    let warning = project.run("push --dry-run")?.err;
-    let advice = warning.split('`').nth(1).context("the dry run names no command")?.replace('\'', "");
-    let token = project.http.token.clone().unwrap_or_default();
-    let skipped = commons_in(vec![], advice.split(' ').skip(1).chain(["--node", &project.node, "--token", &token]))?;
-    assert_eq!(skipped.code, Some(0), "{skipped:#?}");
+    project.call("event.DeleteGroup", json!({"topic": "orders", "group": "function:pay", "trigger": true})).await?;
     assert!(!project.run("push")?.err.contains("waiting event"));
     project.order(100).await?;
     project.reaches("101", 0).await?;
@@ -190,11 +189,11 @@ async fn a_failed_push_ends_the_reservation_of_code_that_waited_for_the_address_
 }
 
 #[tokio::test]
-async fn under_edition_2027_a_release_asks_what_to_do_with_the_events_of_a_returning_trigger() -> Result<()> {
+async fn a_release_asks_what_to_do_with_the_events_of_a_returning_trigger() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "asked").await?;
     project.write("f.js", CODE)?;
-    let file = "edition = 2027\n[functions.pay]\nfile = 'f.js'\nscopes = ['wallet']\nprivate = true\n";
+    let file = "[functions.pay]\nfile = 'f.js'\nscopes = ['wallet']\nprivate = true\n";
     project.write("commons.toml", file)?;
     project.done("push")?;
     project.write("commons.toml", format!("{file}topic = 'orders'"))?;

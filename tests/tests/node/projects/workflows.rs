@@ -53,7 +53,7 @@ async fn a_push_sets_and_removes_triggers_and_prunes_a_workflow_only_after_its_r
 async fn a_new_consumer_is_deployed_first_and_a_rollback_stops_it_even_if_it_has_unfinished_runs() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "consumers").await?;
-    let function = "[functions.visit]\nfile = 'visit.js'\n";
+    let function = "[functions.visit]\nfile = 'visit.js'\nprivate = true\n";
     project.write("flows.js", CODE)?;
     project.write("visit.js", "export default () => ({})")?;
     project.write("commons.toml", format!("{function}topic = 'visits'"))?;
@@ -92,7 +92,10 @@ async fn a_token_that_can_deploy_a_consumer_can_reserve_its_events() -> Result<(
         let refused = Project { http, ..project.clone() }.call("event.ReserveTrigger", reservation).await;
         assert_has(&format!("{refused:?}"), &["lacks the scope event:write"]);
     }
-    let http = node.caller().new_token("missed", &["db", "function", "secret", "event:Read", "event:Consume"]).await?;
+    let http = node
+        .caller()
+        .new_token("missed", &["db", "function", "secret", "event:Read", "event:Consume", "event:Publish"])
+        .await?;
     let limited = Project { http, ..project.clone() };
     for (pusher, table, function, topic) in [
         (&limited, "", "", "used"),
@@ -103,7 +106,7 @@ async fn a_token_that_can_deploy_a_consumer_can_reserve_its_events() -> Result<(
     ] {
         let consumer = format!("[functions.react]\nfile = 'f.js'\ntopic = '{topic}'");
         project.write("commons.toml", file(table, function) + &consumer)?;
-        let pushed = pusher.run("push")?;
+        let pushed = pusher.run("push --waiting-events deliver")?;
         assert_has(&pushed.out, &["create  functions.react"]);
         assert!(!pushed.err.contains("can miss events"), "{pushed:?}");
         project.done("rollback")?;
@@ -112,7 +115,7 @@ async fn a_token_that_can_deploy_a_consumer_can_reserve_its_events() -> Result<(
 }
 
 #[tokio::test]
-async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_name() -> Result<()> {
+async fn a_push_that_renames_a_field_warns_of_the_unfinished_runs_that_could_misread_records() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "sleeping").await?;
     let edit = |keys: &str, result: &str| {
@@ -134,22 +137,15 @@ async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_n
         Ok(page["runs"][0].is_object().then_some(()))
     };
     wait::until("the run is listed", Duration::from_secs(60), is_listed).await?;
-    edit("renamed.price = 'fee'", "fee")?;
-    assert_has(&project.refused("push")?, &["workflows.greet changes together with app/posts", "unfinished runs"]);
     edit("renamed.price = 'fee'", "price + ' for coffee'")?;
-    project.done("push")?;
+    assert_has(&project.run("push")?.err, &["runs stay on version 1 (a)", "made 2 changes"]);
 
     edit("", "price")?;
     assert_has(&project.run("push --dry-run")?.err, &["workflows.greet may still use `price`"]);
-    // The fallback for the old name must stay while the older run is unfinished.
-    edit("renamed.price = 'fee'", "fee\n?? records[0].price\n")?;
-    assert_has(&project.run("push --dry-run")?.err, &["this push would need --force"]);
-    project.done("push --force")?;
-    edit("renamed.price = 'fee'", "fee\n")?;
-    assert_has(
-        &project.refused("push")?,
-        &["workflows.greet changes a line that may use `fee`", "unfinished run a may have"],
-    );
+    assert_has(&project.refused("push")?, &["pinned to version 1 (a)", "retires the name price"]);
+    edit("renamed.price = 'fee'", "fee")?;
+    let warning = "changes a line that may use `fee` of app/posts, so its run a may misread records if it is upgraded";
+    assert_has(&project.run("push --dry-run")?.err, &[warning]);
     project.call("workflow.Cancel", json!({"name": "greet", "id": "a"})).await?;
     project.call("workflow.Start", json!({"name": "greet", "id": "b"})).await?;
     let is_replaced = || async {
@@ -157,6 +153,7 @@ async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_n
         Ok((page["runs"][0]["id"] == "b" && page["runs"][1].is_null()).then_some(()))
     };
     wait::until("only the newer run is listed", Duration::from_secs(60), is_replaced).await?;
-    project.done("push")?;
+    let pushed = project.run("push")?;
+    assert!(pushed.code == Some(0) && !pushed.err.contains("may misread"), "{pushed:?}");
     node.check_no_panic()
 }

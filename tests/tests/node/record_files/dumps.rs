@@ -16,19 +16,18 @@ async fn a_dump_is_refused_with_its_recipe_before_anything_is_written() -> Resul
         assert!(output.code == Some(2) && output.err.replace("\\\"", "\"").contains(recipe), "{output:?}");
     }
     assert_eq!(site.call("db/Count", json!({"table": "t"})).await?["count"], 0);
-    site.call("db/SetSchema", json!({"database": "d", "edition": 2027, "tables": {"t": {}}})).await?;
+    site.call("db/SetSchema", json!({"database": "d", "tables": {"t": {}}})).await?;
     for (content, recipe) in [
         (r#"{"a": {"n": 1}, "b": {"n": 2}}"#, "jq -c 'to_entries[]"),
         (r#"{"posts": {"a": {"n": 1}}}"#, r#"jq -c '."posts" | to_entries[]"#),
     ] {
-        // Without the edition, an object that may be one record is still imported as one.
-        for (table, code) in [("d/t", 2), ("t", 0)] {
+        for table in ["d/t", "t"] {
             let output = site.import(table, "objects", content, &[])?;
-            assert!(output.code == Some(code) && output.err.replace("\\\"", "\"").contains(recipe), "{output:?}");
+            assert!(output.code == Some(2) && output.err.replace("\\\"", "\"").contains(recipe), "{output:?}");
         }
     }
     assert_eq!(site.call("db/Count", json!({"table": "d/t"})).await?["count"], 0);
-    for row in ["Set name;Use;\na;b;", r#"{"size": {"width": 1}, "owner": {"name": "Kim"}}"#] {
+    for row in ["Set name;Use;\na;b;", r#"[{"size": {"width": 1}, "owner": {"name": "Kim"}}]"#] {
         assert_eq!(site.import("t", "row", row, &[])?.json()?["imported"], 1);
     }
     assert_eq!(site.import("t", "rates.csv", "Drop type code,Rate\na,1\n", &[])?.json()?["imported"], 1);
@@ -54,7 +53,7 @@ async fn dates_of_json_and_users_of_firebase_are_converted() -> Result<()> {
         {"localId": "f2", "createdAt": "1600000000999"},
     ]);
     std::fs::write(site.path("users.json"), users.to_string())?;
-    mentions(&site.run("user import users.json --edition 2027", 0)?, &["must reset the password", "guest"]);
+    mentions(&site.run("user import users.json", 0)?, &["must reset the password", "guest"]);
     let user = site.call("user/Read", json!({"id": "f1"})).await?["account"].take();
     assert_eq!([&user["suspended"], &user["verified"]], [true; 2]);
     assert_eq!([&user["created"], &user["profile"]["name"]], ["1600000000", "Al"]);

@@ -149,23 +149,17 @@ async fn a_killed_import_resumes_without_duplicates() -> Result<()> {
 }
 
 #[tokio::test]
-async fn edition_2027_does_not_bring_deleted_records_back() -> Result<()> {
+async fn a_second_import_brings_deleted_records_back_only_on_request() -> Result<()> {
     let site = Site::start().await?;
     let tables = json!({"t": {"fields": {"at": "created_at"}, "references": {"next": "t unset"}}});
     let file = "id,next,at\na,b,2001-01-01T00:00:00Z\nb,a,2001-01-01T00:00:00Z\nc,a,\n";
-    for (edition, flags, restored) in [
-        (2027, &[][..], 0),
-        (2027, &["--restore-deleted"], 1),
-        (2027, &["--edition", "2026"], 1),
-        (2026, &[], 1),
-        (2026, &["--edition", "2027"], 0),
-    ] {
-        site.call("db/SetSchema", json!({"database": "d", "edition": edition, "tables": tables})).await?;
+    for (flags, restored) in [(&[][..], 0), (&["--restore-deleted"], 1)] {
+        site.call("db/SetSchema", json!({"database": "d", "tables": tables})).await?;
         assert_eq!(site.import("d/t", "t.csv", file, flags)?.json()?["imported"], 3);
         assert_eq!(site.records("d/t")?[0], json!({"id": "a", "next": "b", "at": "2001-01-01T00:00:00Z"}));
         site.call("db/Delete", json!({"table": "d/t", "id": "c"})).await?;
         let again = site.import("d/t", "t.csv", file, flags)?;
-        assert!(again.code == Some(0) && again.json()?["imported"] == restored, "{edition} {flags:?}: {again:?}");
+        assert!(again.code == Some(0) && again.json()?["imported"] == restored, "{flags:?}: {again:?}");
         site.call("db/DropDatabase", json!({"database": "d"})).await?;
     }
     site.node.check_no_panic()

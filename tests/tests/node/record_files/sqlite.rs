@@ -44,7 +44,7 @@ async fn keys_and_cycles_are_kept_and_the_import_can_be_repeated() -> Result<()>
         insert into [Order Details] values ('x:y', 'z', 1), ('x', 'y:z', null);
         insert into log values ('same'), ('same'), (null);",
     )?;
-    let project = "# Mine.\r\nedition = 2027\r\n[databases.d.tables.own] # Not pushed yet.";
+    let project = "# Mine.\r\n[databases.d.tables.own] # Not pushed yet.";
     std::fs::write(site.path("commons.toml"), project)?;
     assert_eq!(site.run("db import d data.db", 0)?.json()?["imported"], 365);
     let written = std::fs::read_to_string(site.path("commons.toml"))?;
@@ -146,8 +146,7 @@ async fn a_file_with_a_row_that_cannot_be_stored_changes_nothing() -> Result<()>
     assert!(!std::fs::exists(site.path("commons.toml"))?);
     assert_eq!(site.call("db/ListDatabases", json!({})).await?["databases"], json!(["app"]));
 
-    mentions(&site.run(&format!("db import d data.db {flags} --edition 2026"), 0)?, &["compare as text"]);
+    site.run(&format!("db import d data.db {flags}"), 0)?;
     assert_eq!(site.records("d/people")?[1], json!({"id": "2", "name": "Mü"}));
-    mentions(&site.run(&format!("db import d data.db {flags} --edition 2027"), 2)?, &["the project has edition 2026"]);
     site.node.check_no_panic()
 }

@@ -9,14 +9,13 @@ use node_push::model::render;
 use serde_json::{Map, Value, json};
 use service_support_sql::file::Cell;
 use std::collections::BTreeSet;
-use wire::Edition;
 
 const INDEX_KEYS_MAX: usize = 4;
 
-pub fn of(table: &mut Table, converter: &Converter, edition: Edition) -> Value {
+pub fn of(table: &mut Table, converter: &Converter) -> Value {
     let mut definition = json!({ "schema": {} });
     let (mut properties, mut required) = (Map::new(), vec![]);
-    if table.has_integer_ids && edition >= Edition::E2027 {
+    if table.has_integer_ids {
         properties.insert("id".into(), json!({ "type": "integer" }));
     }
     if table.holds_users {

@@ -27,8 +27,7 @@ pub struct Loader<'a> {
     pub database: &'a str,
     pub plan: &'a Plan,
     pub op: &'static str,
-    pub restores_records: bool,
-    pub restores_users: bool,
+    pub restores_deleted: bool,
     pub bar: ProgressBar,
 }
 
@@ -84,7 +83,7 @@ impl Loader<'_> {
                 references.shift_remove(field);
             }
         }
-        target.set_tables(self.client, &self.plan.settings, &tables).await
+        target.set_tables(self.client, &tables).await
     }
 
     async fn declare_deferred(&self) -> Result<(), Failure> {
@@ -95,12 +94,12 @@ impl Loader<'_> {
                 live["references"][field] = self.plan.definitions[table]["references"][field].clone();
             }
         }
-        target.set_tables(self.client, &self.plan.settings, &tables).await
+        target.set_tables(self.client, &tables).await
     }
 
     async fn create_users(&self, tally: &mut Tally) -> Result<(), Failure> {
         for users in self.plan.users.chunks(BATCH_ROWS_MAX) {
-            let request = json!({ "users": users, "skip_deleted": !self.restores_users });
+            let request = json!({ "users": users, "skip_deleted": !self.restores_deleted });
             let reply = self.client.call_json("user", "Import", &request).await?;
             for result in reply["results"].as_array().into_iter().flatten() {
                 tally.count(&text(result, "status"));
@@ -126,7 +125,7 @@ impl Loader<'_> {
                 writes.push(json!({ "op": self.op, "table": table, "id": record["id"], "record": record }));
             }
             let request =
-                json!({ "database": self.database, "writes": writes, "restore_deleted": self.restores_records });
+                json!({ "database": self.database, "writes": writes, "restore_deleted": self.restores_deleted });
             let reply = match self.client.call_json("db", "Import", &request).await {
                 Err(client::Error::Answered(error)) if ROW_REASONS.contains(&&*error.reason) => {
                     if groups.len() > 1 {

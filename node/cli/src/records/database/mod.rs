@@ -31,7 +31,7 @@ mod target;
 
 use super::batches::{self, Tally};
 use super::import::Import;
-use super::{ids, normalized};
+use super::normalized;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use client::Client;
@@ -40,12 +40,11 @@ use load::{Loader, Outcome};
 use model::Catalog;
 use project::Project;
 use target::Target;
-use wire::Edition;
 
 pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
     let database = normalized(&asked.table);
     let target = Target::fetch(client, &database).await?;
-    let mut project = project_for(&target, asked.source.edition)?;
+    let mut project = Project::read(&database)?;
     let plan = plan::make(&asked.source, &project, &target).map_err(|why| {
         Failure::Usage(output::one_line(&format!("{}: {why}. Nothing was written", asked.source.file.display())))
     })?;
@@ -55,15 +54,14 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
         database: &database,
         plan: &plan,
         op: asked.op(),
-        restores_records: asked.restores_deleted(project.edition),
-        restores_users: asked.restore_deleted,
+        restores_deleted: asked.restore_deleted,
         bar: ProgressBar::new(tables.iter().map(|table| table.rows.len() as u64).sum()),
     };
     // After the first run, an imported user may have left and signed up again.
     if tables.iter().all(|table| !target.has_records(&table.name)) {
         loader.check_users().await?;
     }
-    explain(&plan.catalog, project.edition);
+    explain(&plan.catalog);
     let mut outcome = Outcome::default();
     for table in tables {
         outcome.tables.insert(table.name.clone(), Tally::default());
@@ -82,31 +80,11 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
     batches::conclude(&outcome.records, ended)
 }
 
-/// Reads the project. An import changes the edition of neither the project nor the database, so they must agree.
-fn project_for(target: &Target, asked: Option<Edition>) -> Result<Project, Failure> {
-    let live = target.edition()?;
-    let project = Project::read(&target.name, asked.or(live).unwrap_or(Edition::E2027))?;
-    let own = project.edition;
-    match [asked, live].map(|other| other.filter(|other| *other != own)) {
-        [Some(other), _] => Err(Failure::Usage(format!(
-            "the project has edition {own}, but --edition is {other}: change `edition` in commons.toml instead"
-        ))),
-        [_, Some(other)] => Err(Failure::Usage(format!(
-            "the database {} has edition {other}: push a project of edition {own} first",
-            target.name
-        ))),
-        _ => Ok(project),
-    }
-}
-
-fn explain(catalog: &Catalog, edition: Edition) {
+fn explain(catalog: &Catalog) {
     let print = |line: String| output::remark(&output::one_line(&line));
     for table in &catalog.tables {
         table.remarks.iter().for_each(|remark| print(format!("{}: {remark}", table.name)));
         table.omissions.iter().for_each(|what| print(format!("{}: not imported: {what}", table.name)));
     }
     catalog.omissions.iter().for_each(|what| print(format!("not imported: {what}")));
-    if edition < Edition::E2027 && catalog.tables.iter().any(|table| table.has_integer_ids) {
-        output::remark(ids::COMPARED_AS_TEXT);
-    }
 }

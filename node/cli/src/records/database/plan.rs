@@ -10,15 +10,13 @@ use super::target::Target;
 use super::{catalog, definition, names, pocketbase, references, survey};
 use crate::output;
 use crate::records::file::{FileArgs, Record};
-use serde_json::{Value, json};
+use serde_json::Value;
 use service_support_query::field_types;
 
 pub struct Plan {
     pub catalog: Catalog,
     /// The users, as `user.Import` takes them.
     pub users: Vec<Value>,
-    /// What `SetSchema` needs for a new database, besides its tables.
-    pub settings: Value,
     pub definitions: Record,
     pub spool: Spool,
     pub order: Order,
@@ -44,11 +42,10 @@ pub fn make(args: &FileArgs, project: &Project, target: &Target) -> Result<Plan,
     }
     references::resolve(&reader, &converter, tables)?;
     for table in tables.iter_mut().filter(|table| !project.tables.contains_key(&table.name)) {
-        definitions.insert(table.name.clone(), definition::of(table, &converter, project.edition));
+        definitions.insert(table.name.clone(), definition::of(table, &converter));
     }
 
-    let settings = json!({ "edition": project.edition, "strict": project.is_strict });
-    let mut rehearsal = Rehearsal::start(target.schema(&settings, &definitions))?;
+    let mut rehearsal = Rehearsal::start(target.schema(&definitions))?;
     rehearsal.try_users(&users)?;
     let spool = Spool::fill(&reader, &converter, tables, &definitions, &mut rehearsal)?;
     settle_duplicates(&mut rehearsal, tables, project, &mut definitions);
@@ -58,7 +55,7 @@ pub fn make(args: &FileArgs, project: &Project, target: &Target) -> Result<Plan,
         return Err(format!("{} of its rows cannot be imported", rehearsal.problems.count));
     }
     let order = spool.order(tables);
-    Ok(Plan { catalog, users, settings, definitions, spool, order })
+    Ok(Plan { catalog, users, definitions, spool, order })
 }
 
 /// Returns the tables of the database, and those of the file that only the project has so far.

@@ -4,7 +4,7 @@ use super::model::Table;
 use crate::failure::Failure;
 use crate::output;
 use crate::records::file::Record;
-use crate::records::{edition_of, normalized};
+use crate::records::normalized;
 use node_push::document::Document;
 use node_push::model::database::Database;
 use node_push::model::file::{File, NAME};
@@ -14,7 +14,6 @@ use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use wire::Edition;
 
 pub struct Project {
     /// The text that the file had, if it exists.
@@ -22,20 +21,15 @@ pub struct Project {
     text: String,
     /// The name of the database, as the file spells it.
     database: String,
-    pub edition: Edition,
-    pub is_strict: bool,
     /// The definitions that the file had, by their normalised names.
     pub tables: Record,
 }
 
 impl Project {
-    /// If there is no project, this prepares one with the given edition.
-    pub fn read(database: &str, edition: Edition) -> Result<Project, Failure> {
+    /// If there is no project, this prepares one.
+    pub fn read(database: &str) -> Result<Project, Failure> {
         let found = current_text()?;
-        let text = found.clone().unwrap_or_else(|| {
-            let edition = if edition == Edition::E2026 { String::new() } else { format!("edition = {edition}\n") };
-            format!("{edition}name = {}\n", render::inline(&database.into()))
-        });
+        let text = found.clone().unwrap_or_else(|| format!("name = {}\n", render::inline(&database.into())));
         let file = File::parse(Path::new(""), &text)?;
         if file.is_package() {
             return Err(Failure::Usage(format!("{NAME} describes a package: run this in the folder of a project")));
@@ -47,7 +41,7 @@ impl Project {
             Database::parse(root["databases"][&database].as_object().cloned().unwrap_or_default().into());
         declared.parse_schemas()?;
         let tables = declared.tables.iter().map(|(name, table)| (normalized(name), table.to_object().into())).collect();
-        Ok(Project { found, text, database, edition: edition_of(&root)?, is_strict: *declared.strict, tables })
+        Ok(Project { found, text, database, tables })
     }
 
     pub fn add(&mut self, table: &Table, definition: &Value) {

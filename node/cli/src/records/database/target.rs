@@ -1,11 +1,9 @@
 //! The database into which a file is imported.
 
 use crate::failure::Failure;
-use crate::records::edition_of;
 use crate::records::file::Record;
 use client::Client;
 use serde_json::{Value, json};
-use wire::Edition;
 
 pub struct Target {
     pub name: String,
@@ -19,13 +17,9 @@ impl Target {
             Err(client::Error::Answered(error)) if &*error.reason == "no_database" => Ok(Value::Null),
             reply => reply,
         };
-        // An import of nothing shows whether the cluster's format and the token allow imports.
+        // An import of nothing shows whether the token allows imports.
         call("Import").await?;
         Ok(Target { name: name.into(), described: call("DescribeDatabase").await? })
-    }
-
-    pub fn edition(&self) -> Result<Option<Edition>, Failure> {
-        self.described.is_object().then(|| edition_of(&self.described)).transpose()
     }
 
     pub fn tables(&self) -> Record {
@@ -37,19 +31,18 @@ impl Target {
         states.any(|state| state["name"] == table && state["count"] != 0 && state["count"] != "0")
     }
 
-    /// Returns the request of `SetSchema` that changes only the tables. `settings` are those of a new database.
-    pub fn schema(&self, settings: &Value, tables: &Record) -> Value {
-        let settings = if self.described.is_null() { settings } else { &self.described };
+    /// Returns the request of `SetSchema` that changes only the tables.
+    pub fn schema(&self, tables: &Record) -> Value {
         let mut request = json!({ "database": self.name, "tables": tables });
-        for key in ["lookups", "strict", "edition"].into_iter().filter(|key| !settings[key].is_null()) {
-            request[key] = settings[key].clone();
+        if let Some(lookups) = self.described.get("lookups") {
+            request["lookups"] = lookups.clone();
         }
         request
     }
 
-    pub async fn set_tables(&self, client: &Client, settings: &Value, tables: &Record) -> Result<(), Failure> {
+    pub async fn set_tables(&self, client: &Client, tables: &Record) -> Result<(), Failure> {
         if *tables != self.tables() {
-            client.call_json("db", "SetSchema", &self.schema(settings, tables)).await?;
+            client.call_json("db", "SetSchema", &self.schema(tables)).await?;
         }
         Ok(())
     }

@@ -7,7 +7,6 @@ use serde_json::Value;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use wire::Edition;
 
 const HEAD_BYTES: u64 = 64 << 10;
 const SQLITE_MAGIC: &[u8] = b"SQLite format 3\0";
@@ -94,44 +93,31 @@ fn script_recipe(head: &str, path: &Path) -> Option<String> {
     is_statement.then(|| SQL.into())
 }
 
-/// The way to get the rows out of a file's only object.
-pub struct Recipe {
-    pub text: String,
-    /// Without this, the object is imported as one record, and the text is a warning.
-    pub refuses: bool,
-}
-
 /// Returns the way to get the rows out of a file's only object, unless that object is a record.
-pub fn object_recipe(object: &Record, fields: &Fields, edition: Edition) -> Option<Recipe> {
+pub fn object_recipe(object: &Record, fields: &Fields) -> Option<String> {
     if let Some((name, _)) = object.iter().find(|(_, value)| value[0].is_object()) {
-        let text = format!("the file is one object, not a list: take its rows out with `jq .{name}`");
-        return Some(Recipe { text, refuses: true });
+        return Some(format!("the file is one object, not a list: take its rows out with `jq .{name}`"));
     }
     if object.keys().any(|name| fields.find(name).is_some() || fields.renamed(name).is_some()) {
         return None;
     }
-    let (path, documents) = collection(object)?;
-    // A record can consist of objects too. Edition 2026 takes it for one, unless it has Firestore's own keys.
-    let refuses = edition >= Edition::E2027
-        || object.contains_key(COLLECTIONS)
-        || documents.values().filter_map(Value::as_object).any(is_document);
+    let path = collection(object)?;
     let path = if path.is_empty() { path } else { format!("{path} | ") };
-    let text = format!(
+    Some(format!(
         "the file has documents keyed by their ids, as Firestore's exports do. Save each collection as rows, with \
          `jq -c '{path}{TO_ROWS}' FILE > TABLE.jsonl`. If it is one record, put it in [ ]"
-    );
-    Some(Recipe { text, refuses })
+    ))
 }
 
-/// Finds the first object of documents, and returns it with its path for `jq`.
-fn collection(object: &Record) -> Option<(String, &Record)> {
+/// Finds the first object of documents, and returns its path for `jq`.
+fn collection(object: &Record) -> Option<String> {
     let has_only_objects = !object.is_empty() && object.values().all(Value::is_object);
     let inner = object.iter().filter(|(name, _)| has_only_objects || *name == COLLECTIONS).find_map(|(name, value)| {
-        let (path, documents) = collection(value.as_object().filter(|it| !is_document(it))?)?;
+        let path = collection(value.as_object().filter(|it| !is_document(it))?)?;
         let is_plain = name.chars().all(|letter| letter.is_alphanumeric() || "_- ".contains(letter));
-        Some((format!(".\"{}\"{path}", if is_plain { name } else { "COLLECTION" }), documents))
+        Some(format!(".\"{}\"{path}", if is_plain { name } else { "COLLECTION" }))
     });
-    inner.or_else(|| has_only_objects.then(|| (String::new(), object)))
+    inner.or_else(|| has_only_objects.then(String::new))
 }
 
 fn is_document(object: &Record) -> bool {

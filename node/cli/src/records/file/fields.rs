@@ -6,7 +6,6 @@ use serde_json::{Map, Value};
 use service_support_query::field_types::{self, FieldType, Openness, TableTypes};
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use wire::Edition;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Kind {
@@ -93,8 +92,6 @@ pub struct Fields {
     all: Vec<Field>,
     types: TableTypes,
     has_schema: bool,
-    /// The edition of the table's database.
-    pub edition: Edition,
     /// Whether the rows are users instead of records.
     pub are_users: bool,
     /// Whether a record can have no other fields.
@@ -129,29 +126,15 @@ impl Fields {
             let names = declared.names(current).into_iter().filter(|it| *it == current || !is_alike(it, current));
             all.extend(names.map(|name| Field { name: name.into(), ..field.clone() }));
         }
-        let is_closed = types.openness == Openness::Closed;
+        let is_closed = types.openness != Openness::Open;
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
         let old_names = &declared.renamed;
         let names = old_names.keys().map(|old| declared.names(old).into_iter().map(String::from).collect());
-        Fields {
-            all,
-            types,
-            edition: Edition::E2026,
-            are_users: false,
-            has_schema,
-            is_closed,
-            renamed,
-            names: names.collect(),
-        }
-    }
-
-    pub fn in_edition(self, edition: Edition) -> Fields {
-        let is_closed = self.is_closed || (edition >= Edition::E2027 && self.types.openness == Openness::Unstated);
-        Fields { edition, is_closed, ..self }
+        Fields { all, types, are_users: false, has_schema, is_closed, renamed, names: names.collect() }
     }
 
     pub fn compares_ids_as_numbers(&self) -> bool {
-        self.edition >= Edition::E2027 && self.types.has_integer_ids()
+        self.types.has_integer_ids()
     }
 
     pub fn has_dates(&self) -> bool {

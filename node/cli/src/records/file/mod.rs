@@ -28,9 +28,7 @@ use serde_json::Value;
 use sheet::Sheet;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Once;
 use text::Text;
-use wire::Edition;
 
 const RENAMED: &str = "the key is imported as the field with a similar name";
 
@@ -81,9 +79,6 @@ pub struct FileArgs {
     /// Keep text as it is written: spaces and apostrophes in CSV, and dates in JSON
     #[arg(long)]
     literal: bool,
-    /// The edition whose defaults apply [default: that of the database or the project]
-    #[arg(long, value_name = "YEAR")]
-    pub edition: Option<Edition>,
 }
 
 impl FileArgs {
@@ -122,7 +117,6 @@ pub struct Source {
     /// The columns, if the file is CSV.
     sheet: Option<Sheet>,
     bar: ProgressBar,
-    warning: Once,
 }
 
 impl Source {
@@ -142,7 +136,7 @@ impl Source {
             None if matches!(open(ProgressBar::hidden())?.skip_space()?, Some(b'[' | b'{')) => FileFormat::Json,
             None => FileFormat::Csv,
         };
-        let mut notation = Notation { checks_times: fields.edition >= Edition::E2027, ..args.notation() };
+        let mut notation = Notation { checks_times: !fields.are_users, ..args.notation() };
         let mut sheet = None;
         if format == FileFormat::Csv {
             let is_known = |column: &str| fields.renamed(column).is_some() || fields.find(column).is_some();
@@ -153,7 +147,7 @@ impl Source {
             notation.is_order_inferred = notation.order.is_some();
         }
         args.format = Some(format);
-        Ok(Source { args, fields, notation, sheet, bar, warning: Once::new() })
+        Ok(Source { args, fields, notation, sheet, bar })
     }
 
     /// Describes how the file is interpreted, so that the user can notice a wrong guess.
@@ -181,17 +175,10 @@ impl Source {
         json::items(&mut text, is_lines, |line, item| {
             rows += 1;
             let only = item.as_ref().ok().filter(|_| may_be_wrapper && rows == 1);
-            let edition = self.args.edition.unwrap_or(self.fields.edition);
-            recipe = only.and_then(|object| dumps::object_recipe(&object.fields, &self.fields, edition));
+            recipe = only.and_then(|object| dumps::object_recipe(&object.fields, &self.fields));
             visit(line, item.and_then(|object| self.record(object)))
         })?;
-        let Some(dumps::Recipe { text, refuses }) = recipe else { return Ok(()) };
-        if refuses {
-            return Err(text);
-        }
-        self.warning
-            .call_once(|| self.bar.suspend(|| eprintln!("warning: this is imported as one record, but {text}")));
-        Ok(())
+        recipe.map_or(Ok(()), Err)
     }
 
     fn record(&self, json::Object { fields: mut object, fractions }: json::Object) -> Item {

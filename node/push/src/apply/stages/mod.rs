@@ -5,7 +5,7 @@
 //! | prepare | WebAssembly is compiled. Tables, defaults and indexes are added, and validation is [relaxed](relax). | old |
 //! | install | The [`installations`] get their new versions. | old |
 //! | migrate | Records | old |
-//! | check | Nothing. Unique indexes must be ready, values must fit a new edition, and apps must pass their [`trial`]. | old |
+//! | check | Nothing. Unique indexes must be ready, values must fit their new types, and apps must pass their [`trial`]. | old |
 //! | switch | Rules, settings and then code, one entry at a time | either |
 //! | tighten | Validation becomes that of the new release, and fields and entries are removed. | new |
 //!
@@ -66,7 +66,7 @@ fn at<T>(path: &str, result: Result<T>) -> Result<T> {
 
 /// Returns why the unique indexes of an applied entry are not enforced.
 fn failures(entry: &Entry) -> Vec<String> {
-    let all = entry.live.iter().flat_map(|live| &live.failures).chain(&entry.failures);
+    let all = entry.live.iter().flat_map(|live| &live.failures);
     all.map(|why| format!("{}: {why}", dotted(&entry.path))).collect()
 }
 
@@ -265,9 +265,6 @@ impl<'a> Rollout<'a> {
             let wanted = without_later_backfills(&step.entry.name[0], step.entry.canonical.database(), pending);
             let stage = relax::prepared(step.entry.old().database(), &wanted, migrates);
             self.stage_database(&mut step.entry, stage)
-        } else if step.sets(Kind::Table) {
-            let stage = relax::prepared_table(step.entry.old().table(), step.entry.canonical.table());
-            self.stage(&mut step.entry, stage)
         } else if step.action == Action::Create && matches!(step.entry.kind, Kind::Search | Kind::Group) {
             // Migrations may fill a new index, and publish events for a new group.
             self.apply(step)
@@ -278,7 +275,7 @@ impl<'a> Rollout<'a> {
 
     fn check_indexes(&self, steps: &mut [Step], has_migrated: bool) -> Result<()> {
         let mut found = vec![];
-        for step in steps.iter_mut().filter(|step| step.sets(Kind::Database) || step.sets(Kind::Table)) {
+        for step in steps.iter_mut().filter(|step| step.sets(Kind::Database)) {
             if has_migrated && !failures(&step.entry).is_empty() {
                 at(&dotted(&step.entry.path), self.prepare(step, true, &[]))?;
             }
@@ -288,7 +285,9 @@ impl<'a> Rollout<'a> {
     }
 
     fn check_adoption(&self, steps: &[Step]) -> Result<()> {
-        match steps.iter().find_map(|step| adoption::objection(self.api, &step.entry, &[])) {
+        // The account has a stage between the two releases by now.
+        let misfits = |step: &Step| adoption::misfits(self.api, &step.entry, &self.earlier.spec(&step.entry)?, &[]);
+        match steps.iter().filter(|step| step.sets(Kind::Database)).find_map(misfits) {
             Some(why) => Err(Error::Run(format!("{why}. To push anyway, pass --force"))),
             None => Ok(()),
         }
@@ -341,7 +340,7 @@ impl<'a> Rollout<'a> {
         let spec = spec.into();
         let mut copy = Entry { spec: spec.clone(), canonical: spec, is_temporary: true, ..entry.clone() };
         entries::set(self.api, &mut copy)?;
-        (entry.live, entry.failures) = (fetch::entries::one(self.api, entry.kind, &entry.name)?, copy.failures);
+        entry.live = fetch::entries::one(self.api, entry.kind, &entry.name)?;
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! What the edition changes in a plan, and in the schemas between two releases.
+//! What a plan closes and refuses, and the schemas between two releases.
 
 use super::entries::Before::Pushed;
 use super::entries::{account, admin, outcome, planned};
@@ -8,7 +8,7 @@ use crate::document::{Document, to_json};
 use crate::error::Problem;
 use crate::model::database::Database;
 use crate::model::project::Options;
-use crate::model::step::Action::{Keep, Leave, Remove, Update};
+use crate::model::step::Action::{Create, Remove, Update};
 use crate::plan::relax;
 use serde_json::{Value, json};
 
@@ -16,17 +16,14 @@ use serde_json::{Value, json};
 fn access_that_the_file_no_longer_gives_ends_without_pruning() {
     let table = "[databases.app.tables.tasks]\nrules.read = 'true'";
     let files = "[files.'a/']\nread = 'users'";
-    // The last two columns are the actions under 2026 and 2027.
-    for (before, text, old, new) in [
-        (table, "edition = 2027\n[databases.app]", Leave, Update),
-        (table, "edition = 2027", Keep, Update),
-        (files, "edition = 2027\n[files]", Leave, Update),
-        (files, "edition = 2027", Keep, Remove),
-        ("[tables.logs]\nrules.read = 'true'", "edition = 2027", Keep, Update),
-        ("[search.docs]\nread = 'true'", "edition = 2027", Keep, Update),
+    for (before, text, new) in [
+        (table, "[databases.app]", Update),
+        (table, "", Update),
+        (files, "[files]", Update),
+        (files, "", Remove),
+        ("[search.docs]\nread = 'true'", "", Update),
     ] {
         let (api, _) = account(&[Pushed(before)]);
-        assert_eq!(outcome(planned(&api, &text.replace("2027", "2026"), &admin())), Ok(old), "{before}");
         let mut step = planned(&api, text, &admin()).steps.remove(0);
         assert_eq!(step.action, new, "{before}");
         let left = to_json(&step.entry.canonical);
@@ -37,37 +34,48 @@ fn access_that_the_file_no_longer_gives_ends_without_pruning() {
 }
 
 #[test]
-fn a_mistake_about_the_edition_is_found_before_any_change() {
+fn the_version_of_the_file_is_optional_and_removed_keys_say_what_to_write() {
     let (api, _) = account(&[]);
-    for text in [
-        "edition = 2028",
-        "edition = '2027'",
-        "edition = 2027\n[tables.logs]",
-        "[databases.app]\nedition = 2027",
-        "[functions.report]\nfile = 'a.js'\nrelease = '/9'",
+    assert_eq!(outcome(planned(&api, "edition = 2027\n[databases.app]", &admin())), Ok(Create));
+    for (text, advice) in [
+        ("edition = 2026", "Remove this line"),
+        ("edition = 2028", "Remove this line"),
+        ("edition = '2027'", "Remove this line"),
+        ("[tables.logs]\n[tables.other]", "Write [databases.DATABASE.tables.NAME]"),
+        ("[databases.app]\nstrict = true", "remove this line"),
+        ("[databases.app]\nedition = 2027", "unknown"),
+        ("[functions.report]\nfile = 'a.js'\nrelease = '/9'", "unknown"),
     ] {
-        assert!(matches!(outcome(planned(&api, text, &admin())), Err(Problem::Invalid(_))), "{text}");
+        let mistakes = planned(&api, text, &admin()).mistakes;
+        assert!(matches!(&mistakes[..], [only] if only.to_string().contains(advice)), "{text}: {mistakes:?}");
     }
+}
+
+#[test]
+fn a_topic_needs_the_scope_to_publish() {
+    let (api, _) = account(&[]);
     let limited = Options { scopes: vec!["db".into(), "secret".into()], ..Options::default() };
-    let plan = planned(&api, "edition = 2027\ndatabases.app.tables.tasks.topic = 'tasks'", &limited);
+    let plan = planned(&api, "databases.app.tables.tasks.topic = 'tasks'", &limited);
     assert!(matches!(outcome(plan), Err(Problem::Forbidden(_))));
 }
 
 #[test]
 fn a_stage_admits_the_fields_of_both_releases_and_no_others() {
-    let database = |edition: i32, field: &str| {
-        let schema = json!({"properties": {field: {"type": "string"}}});
+    let database = |is_open: bool, field: &str| {
+        let mut schema = json!({"properties": {field: {"type": "string"}}});
+        if is_open {
+            schema["additionalProperties"] = true.into();
+        }
         let table = json!({"schema": schema, "fields": {format!("{field}_by"): "server"}, "rules": {"read": format!("{field} == 'x'")}});
-        Database::parse(json!({"edition": edition, "tables": {"t": table}}))
+        Database::parse(json!({"tables": {"t": table}}))
     };
-    for (from, to, is_open) in [(2027, 2027, false), (2026, 2027, true), (2027, 2026, true)] {
+    for (from, to, is_open) in [(false, false, false), (true, false, true), (false, true, true)] {
         let (old, new) = (database(from, "title"), database(to, "summary"));
         let prepared = relax::prepared(&old, &new, true);
         let switched = relax::switched(&prepared, &new);
         let abandoned = relax::abandoned(&old, &switched);
         let (api, _) = account(&[]);
-        for (stage, edition) in [(prepared, from), (switched, to), (abandoned, from)] {
-            assert_eq!(stage.edition.year(), edition);
+        for stage in [prepared, switched, abandoned] {
             api.write(db::SET_SCHEMA, Both("app".into(), stage.clone())).unwrap();
             let admits = |field: &str| {
                 api.write(command::<_, Value>("db.Create"), json!({"table": "app/t", "record": {field: "x"}})).is_ok()
@@ -80,22 +88,23 @@ fn a_stage_admits_the_fields_of_both_releases_and_no_others() {
 
 #[test]
 fn a_stage_admits_the_nested_names_of_both_releases_and_no_others() {
-    let database = |edition: i32, address: &Value, field: &str| {
+    let database = |address: &Value, field: &str| {
         let stops = json!({"type": "array", "items": address});
         let table = json!({"schema": {"properties": {"address": address, "stops": stops, field: {}}}});
-        Database::parse(json!({"edition": edition, "tables": {"t": table}}))
+        Database::parse(json!({"tables": {"t": table}}))
     };
     let [city, zip] = ["city", "zip"].map(|name| json!({"properties": {name: {"type": "string"}}}));
+    let open = json!({"properties": {"city": {"type": "string"}}, "additionalProperties": true});
     let free = json!({"type": "object"});
     // The last column says whether a stage admits `city`, `zip` and another name.
-    for (edition, old, new, expected) in [
-        (2027, &city, &city, [true, false, false]),
-        (2027, &zip, &city, [true, true, false]),
-        (2027, &free, &city, [true; 3]),
-        (2027, &city, &free, [true; 3]),
-        (2026, &city, &city, [true; 3]),
+    for (old, new, expected) in [
+        (&city, &city, [true, false, false]),
+        (&zip, &city, [true, true, false]),
+        (&free, &city, [true; 3]),
+        (&city, &free, [true; 3]),
+        (&open, &city, [true; 3]),
     ] {
-        let (old, new) = (database(edition, old, "a"), database(2027, new, "b"));
+        let (old, new) = (database(old, "a"), database(new, "b"));
         let switched = relax::switched(&relax::prepared(&old, &new, true), &new);
         for stage in [relax::abandoned(&old, &switched), switched] {
             let (api, _) = account(&[]);
@@ -114,10 +123,10 @@ fn a_stage_admits_the_nested_names_of_both_releases_and_no_others() {
 fn a_stage_generates_the_ids_of_its_base() {
     let numbered = json!({"schema": {"properties": {"id": {"type": "integer"}, "a": {}}}});
     let referring = json!({"schema": {"properties": {"up": {"type": "integer"}}}, "references": {"up": "t"}});
-    let new = Database::parse(json!({"edition": 2027, "strict": true, "tables": {"t": numbered, "n": referring}}));
-    for (edition, is_open) in [(2026, true), (2026, false), (2027, true), (2027, false)] {
+    let new = Database::parse(json!({"tables": {"t": numbered, "n": referring}}));
+    for is_open in [true, false] {
         let table = json!({"schema": {"properties": {"a": {}}, "additionalProperties": is_open}});
-        let old = Database::parse(json!({"edition": edition, "strict": true, "tables": {"t": table}}));
+        let old = Database::parse(json!({"tables": {"t": table}}));
         let prepared = relax::prepared(&old, &new, false);
         let switched = relax::switched(&prepared, &new);
         let abandoned = relax::abandoned(&old, &switched);

@@ -1,4 +1,4 @@
-//! The key `edition` in pushes, rollbacks and pulls.
+//! What keeps older code, waiting work and unintended callers away from the data of a new release.
 
 use super::*;
 use std::time::Duration;
@@ -13,86 +13,31 @@ schema.properties = { price = {}, sold.format = 'date-time' }
 const CENTS: &str = "export const table = 'shop/items', convert = ({ price }) => ({ price: price * 100 })";
 
 impl Project {
-    async fn shop(node: &Node, edition: i32) -> Result<Project> {
+    async fn shop(node: &Node) -> Result<Project> {
         let project = Project::new(node, "shop").await?;
         let code = "export default () => commons.db.create({ table: 'shop/items', record: { price: 1 } })";
         project.write("price.js", code)?;
         project.write("site/index.html", "hello")?;
-        project.write_shop(edition, "")?;
+        project.write_shop("")?;
         project.done("push")?;
         project.call("db.Create", json!({"table": "shop/items", "id": "tea", "record": {"price": 3}})).await?;
         Ok(project)
     }
 
-    fn write_shop(&self, edition: i32, more: &str) -> Result<()> {
-        self.write("commons.toml", format!("edition = {edition}\n{SHOP}{more}"))
+    fn write_shop(&self, more: &str) -> Result<()> {
+        self.write("commons.toml", format!("{SHOP}{more}"))
     }
 
     async fn tea(&self) -> Result<Value> {
         Ok(self.call("db.Read", json!({"table": "shop/items", "id": "tea"})).await?["records"][0].take())
     }
-
-    /// Returns whether the database, the function and the page have edition 2027.
-    async fn have_edition(&self, node: &Node) -> Result<[bool; 3]> {
-        let database = self.call("db.DescribeDatabase", json!({"database": "shop"})).await?;
-        let function = self.call("function.Describe", json!({"name": "price"})).await?["function"].take();
-        let page = node.caller().get("/apps/site/commons.json").await?.json()?;
-        Ok([database, function, page].map(|it| it["edition"] == 2027))
-    }
-}
-
-#[tokio::test]
-async fn the_edition_is_previewed_adopted_pulled_lowered_and_rolled_back() -> Result<()> {
-    let node = node().await?;
-    let project = Project::shop(&node, 2026).await?;
-    let record = json!({"sold": "yesterday", "colour": "red"});
-    project.call("db.Create", json!({"table": "shop/items", "id": "jam", "record": record})).await?;
-    project.write_shop(2027, "")?;
-    let preview = project.run("push --dry-run")?;
-    assert_has(&preview.out, &["items admits only the fields id, price, sold", "items.sold is validated", "renew"]);
-    assert_has(&preview.err, &["would not fit, such as jam (sold", "colour"]);
-    assert_has(&project.refused("push")?, &["such as jam (sold", "Nothing was changed"]);
-    assert_eq!(project.have_edition(&node).await?, [false; 3]);
-    project.done("push --force")?;
-    assert_eq!(project.have_edition(&node).await?, [true; 3]);
-    let copy = project.with_folder("copy");
-    copy.done("pull")?;
-    assert_eq!(copy.done("push")?, "");
-
-    project.write_shop(2026, "[databases.shop.tables.bills]\nschema.properties.id.type = 'integer'")?;
-    assert_has(&project.refused("push")?, &["bills has integer ids"]);
-    project.write("commons.toml", SHOP)?;
-    assert_has(&project.run("push")?.err, &["databases.shop: it goes back from edition 2027", "made 1 change"]);
-    assert_eq!(project.have_edition(&node).await?, [false; 3]);
-    project.call("db.Delete", json!({"table": "shop/items", "id": "jam"})).await?;
-    for has_edition in [true, false] {
-        project.done("rollback")?;
-        assert_eq!(project.have_edition(&node).await?, [has_edition; 3]);
-    }
-    node.check_no_panic()
-}
-
-#[tokio::test]
-async fn an_adoption_switches_only_if_its_migrations_have_repaired_the_values() -> Result<()> {
-    let node = node().await?;
-    let project = Project::shop(&node, 2026).await?;
-    project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"sold": "yesterday"}})).await?;
-    project.write_shop(2027, "")?;
-    project.write("migrations/1-nothing.js", "export function migrate() {}")?;
-    assert_has(&project.refused("push")?, &["such as tea (sold", "stopped at the stage check"]);
-    assert_eq!(project.have_edition(&node).await?, [false; 3]);
-    let repair = "export const table = 'shop/items', convert = () => ({ sold: '2030-03-01T12:00:00Z' })";
-    project.write("migrations/2-repair.js", repair)?;
-    project.done("push")?;
-    assert_eq!(project.have_edition(&node).await?, [true; 3]);
-    node.check_no_panic()
 }
 
 #[tokio::test]
 async fn a_rollback_admits_the_code_that_a_conversion_has_replaced_under_another_name() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "shop").await?;
-    let file = "edition = 2027\nfunctions.euros = { file = 'a.js', scopes = ['db'] }\n[databases.shop.tables.items]";
+    let file = "functions.euros = { file = 'a.js', scopes = ['db'] }\n[databases.shop.tables.items]";
     project.write("a.js", "export default () => commons.db.create({ table: 'shop/items', record: { price: 1 } })")?;
     project.write("commons.toml", file)?;
     project.done("push")?;
@@ -105,25 +50,12 @@ async fn a_rollback_admits_the_code_that_a_conversion_has_replaced_under_another
 }
 
 #[tokio::test]
-async fn a_cluster_with_an_older_format_is_not_changed() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").env("COMMONS_FORMATS", "2-6").start().await?;
-    let project = Project::new(&node, "old").await?;
-    project.write("commons.toml", "edition = 2027\n[files.'a/']\nread = 'users'")?;
-    assert_has(&project.refused("push")?, &["Upgrade every node"]);
-    assert_eq!(project.call("secret.List", json!({})).await?["keys"], json!([]));
-    let released = project.with_folder("released");
-    released.done("init --edition 2026")?;
-    released.done("push")?;
-    node.check_no_panic()
-}
-
-#[tokio::test]
 async fn a_conversion_lists_pinned_runs_and_admits_only_code_that_knows_it() -> Result<()> {
     let node = node().await?;
-    let project = Project::shop(&node, 2027).await?;
+    let project = Project::shop(&node).await?;
     let workflow = "[workflows.wait]\nfile = 'wait.js'\nscopes = ['db', 'wallet']";
-    project.write("wait.js", "export const wait = workflow((flow) => flow.waitFor('go'), { pinned: true })")?;
-    project.write_shop(2027, &format!("renamed.cost = 'price'\n{workflow}"))?;
+    project.write("wait.js", "export const wait = workflow((flow) => flow.waitFor('go'))")?;
+    project.write_shop(&format!("renamed.cost = 'price'\n{workflow}"))?;
     project.done("push")?;
     project.call("workflow.Start", json!({"name": "wait", "id": "first"})).await?;
     wait::until("the pin", Duration::from_secs(60), || async {
@@ -131,11 +63,11 @@ async fn a_conversion_lists_pinned_runs_and_admits_only_code_that_knows_it() -> 
     })
     .await?;
     project.write("migrations/1-cents.js", CENTS)?;
-    project.write_shop(2027, &format!("dropped = ['fax']\n{}", workflow.replace(", 'wallet'", "")))?;
+    project.write_shop(&format!("dropped = ['fax']\n{}", workflow.replace(", 'wallet'", "")))?;
     let reasons = ["version 1 (first)", "converts shop/items", "drops fax", "retires the name cost", "scope wallet"];
     assert_has(&project.refused("push")?, &[&reasons[..], &["`commons workflow upgrade wait`"]].concat());
 
-    project.write_shop(2027, workflow)?;
+    project.write_shop(workflow)?;
     for (command, release, oldest) in [
         ("push --force", "shop/2", json!(["shop/2"])),
         ("rollback --force", "shop/0", json!([])),
@@ -153,7 +85,7 @@ async fn a_conversion_lists_pinned_runs_and_admits_only_code_that_knows_it() -> 
 #[tokio::test]
 async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted() -> Result<()> {
     let node = node().await?;
-    let project = Project::shop(&node, 2027).await?;
+    let project = Project::shop(&node).await?;
     let script = "export async function migrate() {
       const tea = { table: 'shop/items', id: 'tea' }, { records, versions } = await commons.db.read(tea);
       await commons.db.update({ ...tea, record: { price: records[0].price + 1 }, if_version: versions[0] });
@@ -177,8 +109,8 @@ async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted()
 #[tokio::test]
 async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
     let node = node().await?;
-    let project = Project::shop(&node, 2027).await?;
-    project.write_shop(2027, "rules.create = 'true'")?;
+    let project = Project::shop(&node).await?;
+    project.write_shop("rules.create = 'true'")?;
     project.done("push")?;
     let fill = "export const table = 'shop/items', fills = ['tier'], convert = ({ price }) => ({ tier: price })";
     project.write("migrations/0001-tier.js", fill)?;
@@ -186,12 +118,12 @@ async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
     for schema in ["properties.tier = {}", "required = ['tier']\nschema.properties.tier.default = 1"] {
         let file = SHOP
             .replace("schema.properties = { price = {}, sold.format = 'date-time' }", "schema.properties.price = {}");
-        project.write("commons.toml", format!("edition = 2027\n{file}{rules}schema.{schema}"))?;
+        project.write("commons.toml", format!("{file}{rules}schema.{schema}"))?;
         assert_has(&project.refused("push")?, &["without tier, which a read rule uses", "Nothing was changed"]);
     }
-    project.write_shop(2027, &format!("{rules}fields.tier = 'server'"))?;
+    project.write_shop(&format!("{rules}fields.tier = 'server'"))?;
     assert_has(&project.refused("push")?, &["Give tier a default that keeps the record private"]);
-    project.write_shop(2027, &format!("{rules}schema.required = ['tier']"))?;
+    project.write_shop(&format!("{rules}schema.required = ['tier']"))?;
     project.done("push")?;
     assert_eq!(project.tea().await?["tier"], 3);
     Ok(())
@@ -200,7 +132,7 @@ async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
 #[tokio::test]
 async fn a_cancelled_conversion_does_not_resume_by_itself() -> Result<()> {
     let node = node().await?;
-    let project = Project::shop(&node, 2027).await?;
+    let project = Project::shop(&node).await?;
     let fill = "export const table = 'shop/items', fills = ['cents'], convert = ({ price }) => ({ cents: price })";
     project.write("migrations/9-fails.js", "export function migrate() { throw new Error('stop') }")?;
     for conversion in [fill, CENTS] {
@@ -215,9 +147,9 @@ async fn a_cancelled_conversion_does_not_resume_by_itself() -> Result<()> {
 #[tokio::test]
 async fn a_rollback_closes_a_new_table_whose_records_refer_to_others() -> Result<()> {
     let node = node().await?;
-    let project = Project::shop(&node, 2027).await?;
+    let project = Project::shop(&node).await?;
     let notes = "[databases.shop.tables.notes]\nreferences.item = 'items cascade'\nrules.read = 'true'";
-    project.write_shop(2027, &format!("fields.stock = 'server'\n{notes}"))?;
+    project.write_shop(&format!("fields.stock = 'server'\n{notes}"))?;
     project.done("push")?;
     project.call("db.Create", json!({"table": "shop/notes", "record": {"item": "tea"}})).await?;
     project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"stock": 1}})).await?;
@@ -225,7 +157,7 @@ async fn a_rollback_closes_a_new_table_whose_records_refer_to_others() -> Result
     let database = project.call("db.DescribeDatabase", json!({"database": "shop"})).await?;
     assert_eq!(database["tables"]["notes"], json!({"references": {"item": "items cascade"}}));
     project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"price": 4}})).await?;
-    project.write_shop(2027, "")?;
+    project.write_shop("")?;
     assert_eq!(project.done("push --prune")?, "");
     node.check_no_panic()
 }
@@ -235,28 +167,24 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
     let node = node().await?;
     let project = Project::new(&node, "shop").await?;
     project.write("job.js", "export default () => ({})")?;
-    let write = |edition: i32, keys: &str| {
-        project.write("commons.toml", format!("edition = {edition}\n[functions.job]\nfile = 'job.js'\n{keys}"))
-    };
+    let write = |keys: &str| project.write("commons.toml", format!("[functions.job]\nfile = 'job.js'\n{keys}"));
     let status = async |name: &str| anyhow::Ok(node.caller().get(&format!("/fn/{name}")).await?.code);
-    write(2026, "topic = 'orders'")?;
+    write("topic = 'orders'\nprivate = false")?;
     project.done("push")?;
-    write(2027, "topic = 'orders'")?;
+    write("topic = 'orders'")?;
     let preview = project.run("push --dry-run")?;
-    assert_has(&preview.out, &["private: false -> true", "leaves a timer pending"]);
+    assert_has(&preview.out, &["private: false -> true"]);
     assert_has(&preview.err, &["loses its public URL"]);
     project.done("push")?;
     assert_eq!(status("job").await?, 404);
     assert_eq!(project.done("push")?, "");
-    write(2027, "")?;
+    write("")?;
     assert_has(&project.refused("push")?, &["would get a public URL"]);
-    write(2026, "topic = 'orders'")?;
-    assert_has(&project.run("push --dry-run")?.err, &["gets a public URL"]);
     project.done("rollback")?;
     assert_eq!(status("job").await?, 200);
 
     for keys in ["topic = 'orders'\nprivate = false", ""] {
-        write(2027, keys)?;
+        write(keys)?;
         project.done("push")?;
         assert_eq!(status("job").await?, 200);
     }
@@ -268,10 +196,10 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
 
     let script = Project { folder: project.folder.join("job.js"), ..project.clone() };
     for (name, flag, expected) in [("closed", "", 404), ("open", " --public", 200)] {
-        script.done(&format!("function deploy --name {name} --topic orders --edition 2027{flag}"))?;
+        script.done(&format!("function deploy --name {name} --topic orders{flag}"))?;
         assert_eq!(status(name).await?, expected);
     }
-    script.done("function deploy --name adopted --topic orders")?;
-    assert_has(&script.run("function deploy --name adopted --edition 2027")?.err, &["lost its public URL"]);
+    script.done("function deploy --name triggered")?;
+    assert_has(&script.run("function deploy --name triggered --topic orders")?.err, &["lost its public URL"]);
     node.check_no_panic()
 }
