@@ -177,6 +177,7 @@ def move(shop: Shop, _: str) -> None:
     if not run(shop, target.cluster, ["import", export], probe) and shop.account is not target:
         run(shop, target.cluster, ["import", export, "--replace"], probe)
         set_suspended(shop, target, False)
+    target.cluster.call("_.ResumeTimers", account=ACCOUNT)
     shop.account, shop.refusals = target, set()
 
 

@@ -118,7 +118,7 @@ def retry_runs(shop: Shop, name: str, causes: set[str]) -> list[Any]:
 
 
 def retry_subscriptions(shop: Shop) -> list[Any]:
-    """A failed run of edition 2027 stays, and needs no `force` at any age."""
+    """A failed run stays, and needs no `force` at any age."""
     if not shop.oracle.has_subscriptions():
         return []
     runs = shop.account.items("workflow.List", "runs", name="failing", status="failed")

@@ -19,7 +19,6 @@ BACK_OFF = HOUR + 5 * MINUTE
 def place(shop: Shop, wait: int = 0, is_sale: bool = False) -> Order:
     met = {prefix + name for name in shop.operations() for prefix in ["", "during-"]}
     order = Order(next(shop.numbers), shop.clock.now(), wait, is_sale, met=met)
-    order.has_edition = all(release.has_edition for release in shop.serving())
     shop.oracle.orders[order.n] = order
     send_requests(shop, order)
     return order

@@ -8,15 +8,9 @@ import exceptions
 from steps import OPERATIONS, PUSHES
 
 THREE_NODES = "three-nodes"
-WITH_EDITION = "with-edition"
 # These are just beyond the times in docs/retention.md on which a carrier depends.
 WAITS = ["16m", "25h", "170h", "15d", "31d"]
 FIELD_CHANGES = ["rename", "fill", "convert"]
-
-
-def with_edition(lives: list[str]) -> list[str]:
-    """Returns the lives that can have the edition from their first push."""
-    return [f"{WITH_EDITION} {life}" for life in lives if "adopt-edition" not in life]
 
 
 def pair(first: str, second: str) -> str:
@@ -84,9 +78,9 @@ def waits() -> list[str]:
 def code() -> list[str]:
     """Runs are upgraded, and the work of subscriptions waits through a night, an operation or more than a month."""
     return [
-        f"{WITH_EDITION} order upgrade-runs order rollback:required",
-        f"{WITH_EDITION} order backup upgrade-runs restore-account upgrade-runs move",
-        "order adopt-edition order upgrade-runs convert",
+        "order upgrade-runs order rollback:required",
+        "order backup upgrade-runs restore-account upgrade-runs move",
+        "order upgrade-runs convert",
         "subscribe night",
         "subscribe backup night restore-account",
         "subscribe move night",
@@ -99,7 +93,7 @@ def vectors() -> list[str]:
     """Texts wait for their vectors through operations, the model changes, or a leader dies while the model works."""
     return [
         "model:down rename drop move model:up",
-        f"{WITH_EDITION} model:down rename:first-push backup model:up drop restore-database",
+        "model:down rename:first-push backup model:up drop restore-database",
         "model:down rename:first-push rollback:required backup model:up restore-account",
         "order:0s backup model:new restore-account model:new move",
         "lost-embedding",
@@ -143,14 +137,14 @@ def random_life(seed: int) -> str:
 
 
 def sample(seed: int) -> list[str]:
-    """Six pairs that have each operation once, half of them under the edition, and one killed operation."""
+    """Six pairs that have each operation once, one upgrade of runs, and one killed operation."""
     chance = random.Random(seed)
-    others = [name for name in OPERATIONS if name != "adopt-edition"]
-    operations = chance.sample(others, len(others))
+    operations = chance.sample(list(OPERATIONS), len(OPERATIONS))
     lives = list(map(pair, operations[::2], operations[1::2]))
     killed = chance.choice(stops()).replace("@each", f"@{chance.randint(3, 8)}")
     lives[0] += " subscribe night"
-    return [*with_edition(lives[:3]), f"{lives[3]} adopt-edition upgrade-runs", *lives[4:], killed]
+    lives[3] += " upgrade-runs"
+    return [*lives, killed]
 
 
 # Each takes the seed. For `kills`, the runner replaces `@each` with the number of each write in turn.
@@ -161,7 +155,6 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "kills": lambda _: stops(),
     "undoing": lambda _: undoing(),
     "code": lambda _: code(),
-    "edition": lambda _: code() + with_edition(pairs() + stops() + undoing()),
     "waits": lambda _: waits(),
     "vectors": lambda _: vectors(),
     "year": lambda _: year(),

@@ -70,7 +70,7 @@ def retry_served_step(shop: Shop, _: str) -> None:
     wallet = account.call("wallet.Create")["account"]["id"]
     run = {"name": "ring", "id": wallet}
     step = f'flow.step("ring", () => commons.call("{served.NAME}", "Ring", {{}}), {{ retries: 0 }})'
-    account.call("workflow.Deploy", source=f"export const ring = workflow((flow) => {step})", edition=2027)
+    account.call("workflow.Deploy", source=f"export const ring = workflow((flow) => {step})")
 
     def attempt(endpoint: str, answer: dict[str, Any], status: str) -> None:
         def pay(item: Any) -> dict[str, Any]:

@@ -35,8 +35,6 @@ class Order:
     generation: int = 0
     # The operations and incidents that have happened since it was placed.
     met: set[str] = field(default_factory=set)
-    # Whether the project had edition 2027 when it was placed.
-    has_edition: bool = False
 
     @property
     def due(self) -> float:

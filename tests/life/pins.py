@@ -1,4 +1,4 @@
-"""What a developer does about the runs that edition 2027 keeps on the version with which they began."""
+"""What a developer does about the runs that stay on the version with which they began."""
 
 import command
 from oracle import require
@@ -22,13 +22,13 @@ def left_behind(shop: Shop, name: str) -> list[str]:
 def are_endangered(shop: Shop, old: Release, new: Release) -> bool:
     """Returns whether a push takes away something that an earlier version of the workflows really uses."""
     uses_price = any(release.workflows.price is not None for release, _ in shop.commits)
-    return new.has_edition and (new.oldest_title > old.oldest_title or uses_price and new.form.price != old.form.price)
+    return new.oldest_title > old.oldest_title or uses_price and new.form.price != old.form.price
 
 
 def may_be_overridden(shop: Shop, old: Release, new: Release) -> bool:
     """Returns whether a push drops or converts only fields that no version of the workflows uses."""
     changes_fields = (new.drops, new.form.price) != (old.drops, old.form.price)
-    return new.has_edition and changes_fields and not are_endangered(shop, old, new)
+    return changes_fields and not are_endangered(shop, old, new)
 
 
 def are_only_objection(result: command.Result) -> bool:

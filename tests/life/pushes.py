@@ -61,7 +61,7 @@ def require_unchanged(shop: Shop, before: dict[str, Any], verb: str, result: com
 
 def flags_of(shop: Shop, release: Release) -> list[str]:
     """A consumer that comes back must get the events that have waited for it."""
-    may_come_back = release.has_edition and release.consumer > shop.oracle.live.consumer
+    may_come_back = release.consumer > shop.oracle.live.consumer
     return ["--prune", *(["--waiting-events", "deliver"] if may_come_back else [])]
 
 
@@ -184,7 +184,7 @@ def update_consumers(shop: Shop) -> None:
         release = replace(updated, oldest_title=min(updated.workflows.title, updated.trigger.title))
         is_done = release == head or push(shop, release)
         # Pinned runs can still need an old name that no current code uses.
-        if not is_done and head.has_edition and updated not in (head, release):
+        if not is_done and updated not in (head, release):
             push(shop, updated)
 
 
@@ -240,14 +240,9 @@ def upgrade_package(shop: Shop, variant: str) -> None:
     release_change(shop, variant, replace(shop.oracle.head, package=shop.oracle.head.package + 1))
 
 
-def adopt_edition(shop: Shop, variant: str) -> None:
-    release_change(shop, variant, replace(shop.oracle.head, has_edition=True))
-
-
 def upgrade_runs(shop: Shop, _: str) -> None:
     """Renames a step that the waiting runs of `once` have not reached, and one that those of `run` have completed."""
     head = shop.oracle.head
-    require(head.has_edition, "the step upgrade-runs needs the edition", head)
     waiting = sorted(run["id"] for run in shop.account.items("workflow.List", "runs", name="run", status="running"))
     require(push(shop, replace(head, step_renames=head.step_renames + 1)), "a valid push is refused", head)
     pins.upgrade_all(shop, "once")
@@ -275,11 +270,10 @@ def roll_back(shop: Shop, variant: str) -> None:
         # The last push followed the restore of a database. Undoing it would put the old schema under the new code.
         return
     intend(shop, releases[-2:][0])
-    flags = ["--waiting-events", "deliver"] if any(release.has_edition for release in releases) else []
-    if attempt(shop, "rollback", *flags):
+    if attempt(shop, "rollback", "--waiting-events", "deliver"):
         require(len(releases) > 1, "the first release was rolled back", releases)
         undone = releases.pop()
-        if undone.has_edition and undone.form.title != releases[-1].form.title:
+        if undone.form.title != releases[-1].form.title:
             for order in shop.oracle.orders.values():
                 order.met.add("reversed-rename")
     else:

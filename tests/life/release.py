@@ -12,7 +12,6 @@ APPLICATION = Path(__file__).resolve().with_name("application")
 RETRIES = {"max_attempts": 6, "backoff_ms": 3_600_000, "max_backoff_ms": 3_600_000}
 # There is a post and a profile of each rank, which limits how often a life can change the rule or drop a field.
 RANK_MAX = 9
-EDITION = 2027
 
 
 @dataclass(frozen=True)
@@ -43,7 +42,6 @@ class Release:
     package: int = 0
     revision: int = 0
     step_renames: int = 0
-    has_edition: bool = False
     has_unique_index: bool = False
     has_flat_fee: bool = False
     is_healthy: bool = True
@@ -58,9 +56,6 @@ class Release:
     def constant_fields(self) -> dict[str, Any]:
         fee = {"fee_flat": 10**self.form.price} if self.has_flat_fee else {}
         return ({"status": "open"} if self.drops else {}) | fee
-
-    def edition_key(self) -> dict[str, int]:
-        return {"edition": EDITION} if self.has_edition else {}
 
     def roles(self) -> list[str]:
         return numbered("role", self.rule)
@@ -129,7 +124,6 @@ def project(release: Release, partner: str) -> dict[str, Any]:
     trigger = entry("trigger", private=True, topic="orders", group="trigger0", **RETRIES)
     functions[f"trigger{release.consumer}"] = trigger
     return {
-        **release.edition_key(),
         "name": "shop",
         "databases": {"shop": {"tables": tables(release)}},
         "topics": {"orders": {"groups": {"webhook": {"webhook_url": f"{partner}/webhook", **RETRIES}}}},
@@ -152,11 +146,9 @@ def endpoints(release: Release) -> dict[str, Any]:
 
 
 def order_properties(release: Release) -> dict[str, Any]:
-    """The edition closes the table, so all its fields must then be declared."""
+    """A table with properties is closed, so all its fields must be declared."""
     form = release.form
     price = {"price": {"type": "integer" if form.price else "string"}}
-    if not release.has_edition:
-        return price | {"is_sale": {}}
     names = ["is_sale", "count", "last", "paid", f"title{form.title}", f"note{release.drops}"]
     names += [*release.weight_units(), *release.constant_fields()]
     names += numbered("fee", form.price)[1:] if form.price else ["city"]
@@ -221,7 +213,6 @@ def package(release: Release, partner: str) -> dict[str, str]:
         "response": {"additionalProperties": False, "required": points, "properties": dict.fromkeys(points, integer)},
     }
     declaration = {
-        **release.edition_key(),
         "service": {"main": "api.js", "needs": grants(partner)},
         "endpoints": {"Earn": earn},
         "databases": {"main": {"tables": {"entries": {}}}},

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import exceptions
 import steps
-from lives import THREE_NODES, WITH_EDITION
+from lives import THREE_NODES
 from opening import open_shop
 from oracle import Violation, require
 from release import Release
@@ -34,7 +34,7 @@ class Outcome:
 
 
 def parse(life: str) -> list[steps.Step]:
-    return [steps.Step.parse(word) for word in life.split() if word not in (THREE_NODES, WITH_EDITION)]
+    return [steps.Step.parse(word) for word in life.split() if word != THREE_NODES]
 
 
 def cpu_seconds() -> float:
@@ -59,8 +59,7 @@ class Runner:
         try:
             with ExitStack() as cleanup:
                 shop = Shop(self.binary, self.library, folder, 3 if THREE_NODES in life else 1, cleanup)
-                first = Release(has_edition=WITH_EDITION in life)
-                open_shop(shop, first, self.library.with_name(f"opened-{os.getpid()}-{first.has_edition}"))
+                open_shop(shop, Release(), self.library.with_name(f"opened-{os.getpid()}"))
                 for step in parse(life):
                     outcome.writes += steps.take(shop, step)
                 steps.close_shop(shop)

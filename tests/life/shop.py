@@ -161,7 +161,6 @@ class Shop:
         listed = "trigger" if carrier == "declared" else carrier
         rows = [row for row in exceptions.ROWS if (row.carrier, row.symptom) == (listed, symptom)]
         rows = [row for row in rows if order.met.issuperset(row.operation.split())]
-        rows = [row for row in rows if not (order.has_edition and row.way_out == "edition")]
         if not rows:
             raise Violation(f"{carrier}, {symptom}", f"order {order.n}: {detail}")
         if not self.reproduced.issuperset(rows):

@@ -73,7 +73,6 @@ PUSHES: dict[str, Action] = {
     "change-rule": pushes.change_rule,
     "replace-consumer": pushes.replace_consumer,
     "upgrade-package": pushes.upgrade_package,
-    "adopt-edition": pushes.adopt_edition,
 }
 OPERATIONS: dict[str, Action] = PUSHES | {
     "rollback": pushes.roll_back,

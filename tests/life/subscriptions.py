@@ -1,20 +1,19 @@
-"""A second project, which always has edition 2027. Its carriers wait in the ways that only that edition offers."""
+"""A second project, whose carriers wait with the default retries, as failed or cancelled runs, and as an actor."""
 
 import carriers
 import days
 from clock import HOUR, seconds
 from oracle import require
-from release import EDITION, entry, script, toml
+from release import entry, script, toml
 from shop import Shop
 
 WORKFLOWS = ["patient", "failing", "cancelled"]
-# Each jump costs one attempt, so a night uses up more of them than edition 2026 allows.
+# Each jump costs one attempt, so a night uses up nine of them.
 NIGHT_HOURS = 9
 
 
 def push_project(shop: Shop) -> None:
     project = {
-        "edition": EDITION,
         "name": "subscriptions",
         "functions": {"subscribe": entry("subscribe", private=True), "welcome": entry("welcome", topic="subscribers")},
         "workflows": {name: entry("workflows") for name in WORKFLOWS},
