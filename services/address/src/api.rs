@@ -2,9 +2,9 @@
 
 use service_postcode::POSTCODE;
 pub use service_postcode::{INVALID_POSTCODE, POSTCODE_NOT_FOUND};
-use wire::{Format, Rfc3339 as Time, api_types, endpoints};
+use wire::{Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { address since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { address [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler LookupPostcode(LookupPostcodeRequest) -> LookupPostcodeResponse;
 }
 

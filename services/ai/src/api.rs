@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
+use wire::{JsonObject, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { ai since(Format::V4)
+endpoints! { ai
     [BuiltIn, SpendsMoney, FetchesLinks("images"), FetchesLinks("messages.images")]:
     [Grantable] reads sensitive body(8 << 20) Handler Chat(ChatRequest) -> ChatResponse;
     [Grantable] reads sensitive body(8 << 20) Stream Stream(StreamRequest) -> StreamResponse;
@@ -291,7 +291,7 @@ api_types! {
         pub source: String,
         /// When the provider answered.
         pub updated: Rfc3339,
-        /// The model that was asked. The vectors of different models cannot be compared. It needs format 7.
+        /// The model that was asked. The vectors of different models cannot be compared.
         pub model: String,
     }
 

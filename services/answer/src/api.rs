@@ -1,9 +1,9 @@
 //! The public API of the `answer` service: its endpoint, error reasons, request and response.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { answer since(Format::V4) [BuiltIn]:
+endpoints! { answer [BuiltIn]:
     [Grantable] reads Handler Question(QuestionRequest) -> QuestionResponse;
 }
 

@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `bitcoin` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { bitcoin since(Format::V4) [BuiltIn]:
+endpoints! { bitcoin [BuiltIn]:
     [Grantable] reads Handler Lookup(LookupRequest) -> LookupResponse;
     [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;
     [Grantable] reads Handler Balance(BalanceRequest) -> BalanceResponse;

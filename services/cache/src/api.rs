@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{Format, Reason, endpoints};
+use wire::{Reason, endpoints};
 
 pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERSION};
 
@@ -18,8 +18,6 @@ endpoints! { cache [BuiltIn, InPackages]:
     [Grantable] frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
     [Grantable] reads Handler GetMany(GetManyRequest) -> GetManyResponse;
     [Grantable, Overwrites] Handler SetMany(SetManyRequest) -> SetManyResponse;
-    extends(DeleteRequest) since(Format::V7) frees Command DeleteV2(DeleteV2Request) -> DeleteResponse, key key;
-    extends(IncrementRequest) since(Format::V7) Command IncrementV2(IncrementV2Request) -> IncrementResponse, key key;
 }
 
 /// The longest key, in bytes of UTF-8.
@@ -115,19 +113,12 @@ pub struct SetResponse {
     pub version: i64,
 }
 
-wire::extended_types! {
+wire::api_types! {
     /// Delete a value.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
     pub struct DeleteRequest {
         /// The key to delete. It need not exist.
         #[schemars(transform = KEY.on())]
         pub key: String,
-    }
-
-    /// Delete a value.
-    pub struct DeleteV2Request {
-        ..,
         /// The version that the key must have, as returned by Get or Set. 0 accepts any version, and a missing key.
         #[schemars(transform = VERSION.on())]
         pub if_version: i64,
@@ -141,10 +132,8 @@ pub struct DeleteResponse {
     pub status: String,
 }
 
-wire::extended_types! {
+wire::api_types! {
     /// Add to a counter. A missing counter starts at 0.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
     pub struct IncrementRequest {
         /// The counter's key. An expiry that it has does not change.
         #[schemars(transform = KEY.on())]
@@ -152,11 +141,6 @@ wire::extended_types! {
         /// The amount to add. 0 only reads the counter.
         #[schemars(transform = Bound::any().on())]
         pub value: i64,
-    }
-
-    /// Add to a counter. A missing counter starts at 0.
-    pub struct IncrementV2Request {
-        ..,
         /// The time to live in seconds, up to ten years, if this call creates the counter. 0 or less sets none.
         #[schemars(transform = TTL.on())]
         pub ttl: i64,

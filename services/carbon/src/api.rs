@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `carbon` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { carbon since(Format::V4) [BuiltIn]:
+endpoints! { carbon [BuiltIn]:
     [Grantable, SpendsMoney] Handler Offset(OffsetRequest) -> OffsetResponse;
     [Grantable] Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "the account, which has only one");
     internal Command Begin(BeginRequest) -> BeginResponse, key(ledger, "the account, which has only one");

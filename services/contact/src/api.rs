@@ -11,14 +11,14 @@ use wire::{Reason, Rfc3339, api_types, endpoints};
 endpoints! { contact [BuiltIn]:
     [Grantable] Command Create(CreateRequest) -> ContactResponse, key new;
     [Grantable] Query Read(ReadRequest) -> ContactResponse, key id;
-    [Grantable, Overwrites] Command Update(UpdateRequest) -> ContactResponse, key id;
+    [Grantable, Overwrites, IgnoresReadOnly(&["created_at", "updated_at"])]
+    Command Update(UpdateRequest) -> ContactResponse, key id;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather List(ListRequest) -> ListResponse, page(contacts: ContactInfo, 30..1000, offset);
     [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(contacts: ContactInfo, 30..1000);
     [Grantable] reads Handler Birthdays(BirthdaysRequest) -> BirthdaysResponse;
     [Grantable] reads Handler Export(ExportRequest) -> ExportResponse;
-    [Grantable, Overwrites] Handler Import(ImportRequest) -> ImportResponse;
-    replaces(ImportRequest) body(IMPORT_BYTES_MAX + 1024) Handler ImportV2(ImportV2Request) -> ImportV2Response;
+    [Grantable, Overwrites] body(IMPORT_BYTES_MAX + 1024) Handler Import(ImportRequest) -> ImportResponse;
 
     internal Gather Born(BornRequest) -> BornResponse, page(birthdays: Birthday, 1000..1000);
 }
@@ -347,27 +347,6 @@ pub struct ExportResponse {
     pub cursor: String,
 }
 
-/// Imports contacts from a vCard or CSV file of up to 1 MB.
-///
-/// All contacts are checked before any is created. If the call fails, repeat it with the same request id: no contact is
-/// created twice. `ImportV2Request` takes larger files, and reports the values that it leaves out.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ImportRequest {
-    /// The format of the file. A CSV file is also recognised when this is `vcard`, the default.
-    pub format: Format,
-    /// The text of the file.
-    #[schemars(transform = Bound::bytes(1, 1_000_000).on())]
-    pub content: String,
-}
-
-/// The contacts that were created.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ImportResponse {
-    /// The ids of the new contacts, in the order of the file.
-    pub ids: Vec<String>,
-}
-
 /// Which number comes first in a date such as `4/2/1988`: `day_first`, `month_first`, or `detect`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -386,7 +365,7 @@ api_types! {
     /// cannot be imported is skipped and listed in the response. A value that has no field, such as a company, is kept
     /// in the note. Photos are not stored. If the call fails or times out, repeat it with the same request id: no
     /// contact is created twice.
-    pub struct ImportV2Request {
+    pub struct ImportRequest {
         /// The format of the file. If it is left out, it is detected.
         pub format: Option<Format>,
         /// The text of the file.
@@ -400,7 +379,7 @@ api_types! {
     }
 
     /// The contacts that were created, and what was left out or changed.
-    pub struct ImportV2Response {
+    pub struct ImportResponse {
         /// The ids of the new contacts, in the order of the file.
         pub ids: Vec<String>,
         /// The cards or rows that were not imported.

@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `crypto` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { crypto since(Format::V4) [BuiltIn]:
+endpoints! { crypto [BuiltIn]:
     [Grantable] reads Handler News(NewsRequest) -> NewsResponse;
     [Grantable] reads Handler Quote(QuoteRequest) -> QuoteResponse;
     [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;

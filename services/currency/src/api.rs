@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { currency since(Format::V4) [BuiltIn]:
+endpoints! { currency [BuiltIn]:
     [Grantable] Local Codes(CodesRequest) -> CodesResponse;
     [Grantable] reads Handler Rates(RatesRequest) -> RatesResponse;
     [Grantable] reads Handler Convert(ConvertRequest) -> ConvertResponse;

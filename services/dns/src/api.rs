@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `dns` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { dns since(Format::V4) [BuiltIn]:
+endpoints! { dns [BuiltIn]:
     [Grantable, ContactsAnyServer] reads Handler Query(QueryRequest) -> QueryResponse;
     [Grantable] reads Handler Whois(WhoisRequest) -> WhoisResponse;
 }

@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `email` service.
 
 use wire::limits::Bound;
-use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { email since(Format::V4) [BuiltIn]:
+endpoints! { email [BuiltIn]:
     [Grantable, SpendsMoney] sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
     [Grantable] Local Parse(ParseRequest) -> ParseResponse;
     [Grantable] Local Validate(ValidateRequest) -> ValidateResponse;
@@ -15,10 +15,8 @@ endpoints! { email since(Format::V4) [BuiltIn]:
     internal sensitive Handler Submit(SubmitRequest) -> SendResponse;
     internal sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
     internal sensitive Query Screen(ScreenRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
-    since(Format::V7) {
-        internal sensitive Command CountVisitor(CountVisitorRequest) -> CountVisitorResponse,
-            key(sign_in_allowance, "the account's allowance");
-    }
+    internal sensitive Command CountVisitor(CountVisitorRequest) -> CountVisitorResponse,
+        key(sign_in_allowance, "the account's allowance");
 }
 
 fn sign_in_allowance<R>(_: &R) -> String {

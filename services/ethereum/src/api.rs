@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `ethereum` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { ethereum since(Format::V4) [BuiltIn]:
+endpoints! { ethereum [BuiltIn]:
     [Grantable, SpendsMoney] reads Handler Balance(BalanceRequest) -> BalanceResponse;
     [Grantable, SpendsMoney] Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
     [Grantable, SpendsMoney] reads Handler Transaction(TransactionRequest) -> TransactionResponse;

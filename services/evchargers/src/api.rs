@@ -2,9 +2,9 @@
 
 use crate::types::*;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { evchargers since(Format::V4) [BuiltIn]:
+endpoints! { evchargers [BuiltIn]:
     [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
     [Grantable] reads Handler ReferenceData(ReferenceDataRequest) -> ReferenceDataResponse;
 }

@@ -31,7 +31,7 @@ pub enum FieldChange {
     /// A record gets those of these fields that it lacks.
     Fill(JsonObject),
     Drop(String),
-    /// Works like `Fill` on the nested object that these names lead to. Written since format 7.
+    /// Works like `Fill` on the nested object that these names lead to.
     FillWithin(Vec<String>, JsonObject),
 }
 

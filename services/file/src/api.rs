@@ -12,7 +12,7 @@ endpoints! { file [BuiltIn, HoldsReleases("project"), HoldsReleases("file.projec
     [Grantable] Query List(ListRequest) -> ListResponse, key project;
     [Grantable, Overwrites]
     body(2 << 20) Command Save(SaveRequest) -> SaveResponse, key(|req: &SaveRequest| req.file.project.clone(), "file.project");
-    [Grantable, NeverOmitted("path"), NeverEmpty("upload")]
+    [Grantable, NeverEmpty("upload")]
     frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
     [Grantable, Overwrites] Command Upload(UploadRequest) -> UploadResponse, key project;
     [Grantable] reads Stream Download(DownloadRequest) -> DownloadResponse;
@@ -187,7 +187,7 @@ pub struct DeleteRequest {
     /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// The path to delete. An empty path deletes the whole project.
+    /// The path to delete. `/` deletes the whole project.
     #[schemars(transform = FOLDER.on())]
     pub path: String,
     /// The version that the file must have. 0 accepts any version, and -1 requires that the file does not exist.

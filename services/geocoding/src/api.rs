@@ -1,9 +1,9 @@
 //! The API of `geocoding`: endpoints, request and response types, and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { geocoding since(Format::V4) [BuiltIn]:
+endpoints! { geocoding [BuiltIn]:
     [Grantable] reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
     [Grantable] reads sensitive Handler Reverse(ReverseRequest) -> LookupResponse;
 }

@@ -2,9 +2,9 @@
 
 use sdk::settings::Setting;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { github since(Format::V4) [BuiltIn]:
+endpoints! { github [BuiltIn]:
     [Grantable, ChangesDefinitions] sensitive Handler Authorize(AuthorizeRequest) -> AuthorizeResponse;
     [Grantable] reads Handler ListRepos(ListReposRequest) -> ListReposResponse;
     [Grantable] reads Handler ListBranches(ListBranchesRequest) -> ListBranchesResponse;

@@ -1,9 +1,9 @@
 //! The public API of the `google` service: its endpoint, error reasons, request and response.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { google since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { google [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
 }
 

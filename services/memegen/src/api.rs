@@ -2,11 +2,11 @@
 
 use sdk::public::Served;
 use wire::limits::Bound;
-use wire::{Bytes, Format, Reason, api_types, endpoints};
+use wire::{Bytes, Reason, api_types, endpoints};
 
 pub use service_support_picture::{BAD_DATA_URL, TOO_LARGE, UNRECOGNISED};
 
-endpoints! { memegen since(Format::V4) [BuiltIn]:
+endpoints! { memegen [BuiltIn]:
     [Grantable] reads Handler Templates(TemplatesRequest) -> TemplatesResponse;
     [Grantable] Handler Generate(GenerateRequest) -> GenerateResponse;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;

@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `minecraft` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { minecraft since(Format::V4) [BuiltIn]:
+endpoints! { minecraft [BuiltIn]:
     [ContactsAnyServer] reads Handler Ping(PingRequest) -> PingResponse;
 }
 

@@ -1,9 +1,9 @@
 //! The public API of the `news` service: its endpoints, error reasons, requests and responses.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { news since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { news [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Headlines(HeadlinesRequest) -> HeadlinesResponse;
     [Grantable] reads Handler TopStories(TopStoriesRequest) -> TopStoriesResponse;
 }

@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `nft` service.
 
 use wire::limits::Bound;
-use wire::{Bytes, Format, JsonObject, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Bytes, JsonObject, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { nft since(Format::V4) [BuiltIn]:
+endpoints! { nft [BuiltIn]:
     [Grantable, SpendsMoney] reads Handler Assets(AssetsRequest) -> AssetsResponse;
     [Grantable] Handler Create(CreateRequest) -> CreateResponse;
     [Grantable, SpendsMoney] reads Handler Collections(CollectionsRequest) -> CollectionsResponse;

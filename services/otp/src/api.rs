@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service_support_common::hidden;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { otp [BuiltIn]:
     [Grantable, RevealsCredentials, ReplyExpires]
@@ -18,11 +18,9 @@ endpoints! { otp [BuiltIn]:
     sensitive Command Verify(VerifyRequest) -> VerifyResponse, key(|r: &VerifyRequest| trimmed(&r.id), "id, trimmed");
     [Grantable]
     frees sensitive Command Unenroll(UnenrollRequest) -> UnenrollResponse, key(|r: &UnenrollRequest| trimmed(&r.id), "id, trimmed");
-    since(Format::V4) {
-        [Grantable, SpendsMoney, ReplyExpires] sensitive Handler Send(SendRequest) -> SendResponse;
-        internal sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
-        internal sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
-    }
+    [Grantable, SpendsMoney, ReplyExpires] sensitive Handler Send(SendRequest) -> SendResponse;
+    internal sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
+    internal sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
 }
 
 fn trimmed(id: &str) -> String {

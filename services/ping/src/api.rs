@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `ping` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, api_types, endpoints};
+use wire::{Reason, api_types, endpoints};
 
-endpoints! { ping since(Format::V4) [BuiltIn]:
+endpoints! { ping [BuiltIn]:
     [ContactsAnyServer] reads Handler Ip(IpRequest) -> IpResponse;
     [ContactsAnyServer] Handler Tcp(TcpRequest) -> TcpResponse;
     [ContactsAnyServer] Handler Url(UrlRequest) -> UrlResponse;

@@ -1,9 +1,9 @@
 //! The API of `place`: endpoints, request and response types, and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { place since(Format::V4) [BuiltIn]:
+endpoints! { place [BuiltIn]:
     [Grantable] reads sensitive Handler Nearby(NearbyRequest) -> SearchResponse;
     [Grantable] reads sensitive Handler Search(SearchRequest) -> SearchResponse;
 }

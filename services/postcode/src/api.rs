@@ -1,9 +1,9 @@
 //! The API of `postcode`: endpoints, request and response types, error reasons, and the syntax of UK postcodes.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { postcode since(Format::V4) [BuiltIn]:
+endpoints! { postcode [BuiltIn]:
     [Grantable] reads Handler Lookup(LookupRequest) -> LookupResponse;
     [Grantable] reads Handler Random(RandomRequest) -> LookupResponse;
     [Grantable] reads Handler Validate(ValidateRequest) -> ValidateResponse;

@@ -1,9 +1,9 @@
 //! The API of `prayer`: its endpoint, request and response types, and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, api_types, endpoints};
+use wire::{Reason, api_types, endpoints};
 
-endpoints! { prayer since(Format::V4) [BuiltIn]:
+endpoints! { prayer [BuiltIn]:
     [Grantable] reads Handler Times(TimesRequest) -> TimesResponse;
 }
 

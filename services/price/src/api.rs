@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `price` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { price since(Format::V4) [BuiltIn]:
+endpoints! { price [BuiltIn]:
     [Grantable] Command Add(AddRequest) -> AddResponse, key(book, "the account, which has only one");
     [Grantable, SpendsMoney] reads Handler Get(GetRequest) -> GetResponse;
     [Grantable, SpendsMoney] reads Handler List(ListRequest) -> ListResponse;

@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `quran` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { quran since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { quran [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
     [Grantable] reads Handler Summary(SummaryRequest) -> SummaryResponse;
     [Grantable] reads Handler Verses(VersesRequest) -> VersesResponse;

@@ -1,9 +1,9 @@
 //! The API of `routing`: endpoints, request and response types, and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { routing since(Format::V4) [BuiltIn]:
+endpoints! { routing [BuiltIn]:
     [Grantable] reads sensitive Handler Route(RouteRequest) -> RouteResponse;
     [Grantable] reads sensitive Handler Eta(EtaRequest) -> EtaResponse;
     [Grantable] reads sensitive Handler Directions(DirectionsRequest) -> DirectionsResponse;

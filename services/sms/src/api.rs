@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `sms` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { sms since(Format::V4) [BuiltIn]:
+endpoints! { sms [BuiltIn]:
     [Grantable, SpendsMoney] sensitive Handler Send(SendRequest) -> SendResponse;
     [Grantable] Query Status(StatusRequest) -> StatusResponse, key id;
     [Grantable, RevealsCredentials, NeverEmpty("to")] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;

@@ -1,9 +1,9 @@
 //! The endpoints, types, limits and errors of the `stock` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { stock since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { stock [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Quote(QuoteRequest) -> QuoteResponse;
     [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;
     [Grantable] reads Handler History(HistoryRequest) -> HistoryResponse;

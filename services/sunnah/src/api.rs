@@ -1,9 +1,9 @@
 //! The API of `sunnah`: endpoints, request and response types, limits and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { sunnah since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { sunnah [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
     [Grantable] reads Handler Books(BooksRequest) -> BooksResponse;
     [Grantable] reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;

@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `thumbnail` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { thumbnail since(Format::V4) [BuiltIn]:
+endpoints! { thumbnail [BuiltIn]:
     [ContactsAnyServer] Handler Screenshot(ScreenshotRequest) -> ScreenshotResponse;
 }
 

@@ -3,22 +3,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{Format, Reason, api_types, endpoints};
+use wire::{Reason, api_types, endpoints};
 
 endpoints! { time [BuiltIn]:
-    [Grantable] Local Now(NowRequest) -> NowResponse;
-    [Grantable] Local Zone(ZoneRequest) -> ZoneResponse;
-    [Grantable] Local Convert(ConvertRequest) -> ConvertResponse;
+    [Grantable] reads Handler Now(NowRequest) -> NowResponse;
+    [Grantable] reads Handler Zone(ZoneRequest) -> ZoneResponse;
+    [Grantable] reads Handler Convert(ConvertRequest) -> ConvertResponse;
     [Grantable] Local List(ListRequest) -> ListResponse;
-    [Grantable] Local Batch(BatchRequest) -> BatchResponse;
-    replaces(NowRequest) reads Handler NowV2(NowV2Request) -> NowResponse;
-    replaces(ZoneRequest) reads Handler ZoneV2(ZoneV2Request) -> ZoneResponse;
-    replaces(ConvertRequest) reads Handler ConvertV2(ConvertV2Request) -> ConvertResponse;
-    replaces(BatchRequest) reads Handler BatchV2(BatchV2Request) -> BatchResponse;
-    replaces(NowRequest) since(Format::V5) reads Handler NowV3(NowV3Request) -> NowV3Response;
-    replaces(ZoneRequest) since(Format::V5) reads Handler ZoneV3(ZoneV3Request) -> ZoneV3Response;
-    replaces(ConvertRequest) since(Format::V5) reads Handler ConvertV3(ConvertV3Request) -> ConvertV3Response;
-    replaces(BatchRequest) since(Format::V5) reads Handler BatchV3(BatchV3Request) -> BatchV3Response;
+    [Grantable] reads Handler Batch(BatchRequest) -> BatchResponse;
 }
 
 /// The location is blank, an ambiguous abbreviation, or coordinates or an offset out of range.
@@ -51,22 +43,19 @@ const PLACES: Bound = Bound::items(1, LOCATIONS_MAX).each(&PLACE);
 const MOMENT: Bound = Bound::bytes(0, 64);
 const WORD: Bound = Bound::bytes(0, 64);
 
-/// Get the time at a place, now or at another instant.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct NowRequest {
-    /// A city, a zone or `lat,lng`, written as for Zone. The default is UTC.
-    #[schemars(transform = PLACE.on())]
-    pub location: String,
-    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-    /// 9999.
-    #[schemars(transform = MOMENT.on())]
-    pub at: String,
-}
+api_types! {
+    /// Get the time at a place, now or at another instant.
+    pub struct NowRequest {
+        /// A location, written as for Zone. The default is UTC.
+        #[schemars(transform = PLACE.on())]
+        pub location: String,
+        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+        /// 9999.
+        #[schemars(transform = MOMENT.on())]
+        pub at: String,
+    }
 
-wire::extended_types! {
     /// The time at the place.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
     pub struct NowResponse {
         /// The local time, as HH:MM:SS.
         pub localtime: String,
@@ -78,36 +67,27 @@ wire::extended_types! {
         pub timezone: String,
         /// The instant in Unix seconds.
         pub unix: i64,
-    }
-
-    /// The time at the place.
-    pub struct NowV3Response {
-        ..,
         /// The place that was chosen, with its region and country, such as `Paris, Texas, United States`.
         pub place: String,
         /// Other places that the location may mean, and the other time zones of a country or a region. It is empty if
         /// the location is not ambiguous.
         pub alternatives: Vec<String>,
     }
-}
 
-/// Get a place's time zone, with its offset, daylight saving time and next clock change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ZoneRequest {
-    /// A city (`Paris, Texas`), `lat,lng`, or a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`),
-    /// an offset (`UTC+2`) or a Windows name (`Tokyo Standard Time`).
-    #[schemars(transform = SOME_PLACE.on())]
-    pub location: String,
-    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-    /// 9999.
-    #[schemars(transform = MOMENT.on())]
-    pub at: String,
-}
+    /// Get a place's time zone, with its offset, daylight saving time and next clock change.
+    pub struct ZoneRequest {
+        /// A city (`Paris, TX 75460`), a region, a country, a street address, `lat,lng`, a UK postcode, an IP address, or
+        /// a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows
+        /// name (`Tokyo Standard Time`).
+        #[schemars(transform = SOME_PLACE.on())]
+        pub location: String,
+        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+        /// 9999.
+        #[schemars(transform = MOMENT.on())]
+        pub at: String,
+    }
 
-wire::extended_types! {
     /// The place found and its time zone.
-    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     pub struct ZoneResponse {
         /// The name of the place. For coordinates it is the nearest city within 50 km, or empty if there is none.
         pub location: String,
@@ -139,23 +119,14 @@ wire::extended_types! {
         pub next_offset_seconds: i32,
         /// The abbreviation after that change.
         pub next_abbreviation: String,
-    }
-
-    /// The place found and its time zone.
-    pub struct ZoneV3Response {
-        ..,
         /// The place that was chosen, with its region and country, such as `Paris, Texas, United States`.
         pub place: String,
         /// Other places that the location may mean, and the other time zones of a country or a region. It is empty if
         /// the location is not ambiguous.
         pub alternatives: Vec<String>,
     }
-}
 
-wire::extended_types! {
     /// Convert a time from one time zone to another.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
     pub struct ConvertRequest {
         /// A local time at `from`, such as `2026-07-01 12:00`, or an RFC 3339 time with an offset. The default is now.
         #[schemars(transform = MOMENT.on())]
@@ -172,16 +143,7 @@ wire::extended_types! {
         pub pick: String,
     }
 
-    /// Convert a time from one time zone to another.
-    pub struct ConvertV2Request { .. }
-
-    /// Convert a time from one time zone to another.
-    pub struct ConvertV3Request { .. }
-}
-
-wire::extended_types! {
     /// The same instant in both zones.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
     pub struct ConvertResponse {
         /// The time in the zone converted from.
         pub from: Moment,
@@ -193,11 +155,6 @@ wire::extended_types! {
         pub difference_seconds: i32,
         /// It is `gap` if the clocks at `from` skip the given time, `fold` if they repeat it, and otherwise empty.
         pub ambiguity: String,
-    }
-
-    /// The same instant in both zones.
-    pub struct ConvertV3Response {
-        ..,
         /// The place that was chosen for `from`, with its region and country.
         pub from_place: String,
         /// The place that was chosen for `to`.
@@ -246,10 +203,8 @@ pub struct ListResponse {
     pub zones: Vec<Moment>,
 }
 
-wire::extended_types! {
+api_types! {
     /// Get the time zones of several places at once.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
     pub struct BatchRequest {
         /// The locations, each written as for Zone.
         #[schemars(transform = PLACES.on())]
@@ -260,29 +215,21 @@ wire::extended_types! {
         pub at: String,
     }
 
-    /// Get the time zones of several places at once.
-    pub struct BatchV2Request { .. }
+    /// The locations that were found and those that were not, both in the order of the request.
+    pub struct BatchResponse {
+        /// The locations that were found.
+        pub zones: Vec<BatchZone>,
+        /// The locations that were not found.
+        pub failed: Vec<BatchFailure>,
+    }
 
-    /// Get the time zones of several places at once.
-    pub struct BatchV3Request { .. }
-}
-
-/// The locations that were found and those that were not, both in the order of the request.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct BatchResponse {
-    /// The locations that were found.
-    pub zones: Vec<BatchZone>,
-    /// The locations that were not found.
-    pub failed: Vec<BatchFailure>,
-}
-
-/// A location that was found.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct BatchZone {
-    /// The location as it was given.
-    pub query: String,
-    /// The reply that Zone gives for it.
-    pub zone: ZoneResponse,
+    /// A location that was found.
+    pub struct BatchZone {
+        /// The location as it was given.
+        pub query: String,
+        /// The reply that Zone gives for it.
+        pub zone: ZoneResponse,
+    }
 }
 
 /// A location that Zone would have refused.
@@ -294,74 +241,4 @@ pub struct BatchFailure {
     pub reason: String,
     /// The error's detail, for people.
     pub detail: String,
-}
-
-// The V2 requests have the same fields as the original ones, but also accept postcodes and IP addresses as locations.
-api_types! {
-    /// Get the time at a place, now or at another instant.
-    pub struct NowV2Request {
-        /// A location, written as for Zone. The default is UTC.
-        #[schemars(transform = PLACE.on())]
-        pub location: String,
-        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-        /// 9999.
-        #[schemars(transform = MOMENT.on())]
-        pub at: String,
-    }
-
-    /// Get a place's time zone, with its offset, daylight saving time and next clock change.
-    pub struct ZoneV2Request {
-        /// A city (`Paris, Texas`), `lat,lng`, a UK postcode, an IP address, or a zone given as an IANA name
-        /// (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows name
-        /// (`Tokyo Standard Time`).
-        #[schemars(transform = SOME_PLACE.on())]
-        pub location: String,
-        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-        /// 9999.
-        #[schemars(transform = MOMENT.on())]
-        pub at: String,
-    }
-}
-
-// The replies to the V3 requests also name the place that was chosen, and list other places that match the location.
-api_types! {
-    /// Get the time at a place, now or at another instant.
-    pub struct NowV3Request {
-        /// A location, written as for Zone. The default is UTC.
-        #[schemars(transform = PLACE.on())]
-        pub location: String,
-        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-        /// 9999.
-        #[schemars(transform = MOMENT.on())]
-        pub at: String,
-    }
-
-    /// Get a place's time zone, with its offset, daylight saving time and next clock change.
-    pub struct ZoneV3Request {
-        /// A city (`Paris, TX 75460`), a region, a country, a street address, `lat,lng`, a UK postcode, an IP address, or
-        /// a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows
-        /// name (`Tokyo Standard Time`).
-        #[schemars(transform = SOME_PLACE.on())]
-        pub location: String,
-        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
-        /// 9999.
-        #[schemars(transform = MOMENT.on())]
-        pub at: String,
-    }
-
-    /// The locations that were found and those that were not, both in the order of the request.
-    pub struct BatchV3Response {
-        /// The locations that were found.
-        pub zones: Vec<BatchV3Zone>,
-        /// The locations that were not found.
-        pub failed: Vec<BatchFailure>,
-    }
-
-    /// A location that was found.
-    pub struct BatchV3Zone {
-        /// The location as it was given.
-        pub query: String,
-        /// The reply that Zone gives for it.
-        pub zone: ZoneV3Response,
-    }
 }

@@ -1,9 +1,9 @@
 //! The endpoints, errors, requests and responses of the `translate` service.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { translate since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { translate [BuiltIn, SpendsMoney]:
     [Grantable] reads sensitive Handler Text(TextRequest) -> TextResponse;
 }
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Format, Reason, api_types, endpoints};
+use wire::{Reason, api_types, endpoints};
 
-endpoints! { tunnel since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { tunnel [BuiltIn, SpendsMoney]:
     [ContactsAnyServer] sensitive body(REQUEST_BYTES_MAX) Handler Send(SendRequest) -> SendResponse;
 }
 

@@ -1,9 +1,9 @@
 //! The public API of the `twitter` service: its endpoints, error reasons, requests and responses.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { twitter since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { twitter [BuiltIn, SpendsMoney]:
     [Grantable] reads Handler Timeline(TimelineRequest) -> TimelineResponse;
     [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
     [Grantable] reads Handler User(UserRequest) -> UserResponse;

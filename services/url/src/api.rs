@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { url [BuiltIn]:
     [Grantable] Handler Create(CreateRequest) -> CreateResponse;
@@ -23,11 +23,9 @@ endpoints! { url [BuiltIn]:
     internal Query Mine(MineRequest) -> MineResponse, key(|_| LINKS.into(), "the caller's list");
     internal Handler Follow(FollowRequest) -> Served;
 
-    since(Format::V6) {
-        internal frees shared Command Pause(PauseRequest) -> Noted, key(|_| PAUSED.into(), "the paused owners");
-        internal shared Query ListPaused(ListPausedRequest) -> ListPausedResponse, key(|_| PAUSED.into(), "the paused owners");
-        internal shared Query CheckOwner(CheckOwnerRequest) -> Noted, key id;
-    }
+    internal frees shared Command Pause(PauseRequest) -> Noted, key(|_| PAUSED.into(), "the paused owners");
+    internal shared Query ListPaused(ListPausedRequest) -> ListPausedResponse, key(|_| PAUSED.into(), "the paused owners");
+    internal shared Query CheckOwner(CheckOwnerRequest) -> Noted, key id;
 }
 
 /// The key of the entity that lists an account's links.

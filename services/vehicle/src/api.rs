@@ -1,9 +1,9 @@
 //! The API of `vehicle`: its endpoint, request and response types, and error reasons.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { vehicle since(Format::V4) [BuiltIn, SpendsMoney]:
+endpoints! { vehicle [BuiltIn, SpendsMoney]:
     [Grantable] reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
 }
 

@@ -2,9 +2,9 @@
 
 use sdk::public::Served;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
+use wire::{Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { weather since(Format::V4) [BuiltIn]:
+endpoints! { weather [BuiltIn]:
     [Grantable, SpendsMoney] reads Handler Now(NowRequest) -> NowResponse;
     [Grantable, SpendsMoney] reads Handler Forecast(ForecastRequest) -> ForecastResponse;
     internal reads Handler Icon(IconRequest) -> Served;

@@ -1,9 +1,9 @@
 //! The public API of the `youtube` service: its endpoints, error reasons, requests and responses.
 
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { youtube since(Format::V4) [BuiltIn]:
+endpoints! { youtube [BuiltIn]:
     [Grantable, SpendsMoney] reads Handler Search(SearchRequest) -> SearchResponse;
     [Grantable] Local Embed(EmbedRequest) -> EmbedResponse;
 }

@@ -43,8 +43,6 @@ pub async fn embed(cx: Cx, req: EmbedRequest) -> Result<EmbedResponse> {
     let reply = provider::call(&cx, request, in_order).await?;
     let (vectors, usage) = reply.value;
     provider::settle(&cx, estimated, usage.as_ref(), 0).await;
-    // Gate: the model of an embedding.
-    let model = if cx.is_active(sdk::Format::V7) { model } else { String::new() };
     Ok(EmbedResponse { vectors, usage, source: reply.source.into(), updated: reply.updated, model })
 }
 

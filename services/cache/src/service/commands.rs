@@ -34,21 +34,13 @@ pub fn set(tx: &mut Tx, req: SetRequest) -> Result<SetResponse> {
     Ok(SetResponse { status: "ok".into(), version })
 }
 
-pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
+pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
+    versions::check(tx.get(&ENTRY)?.map(|held| held.version), false, req.if_version)?;
     forget(tx)?;
     Ok(DeleteResponse { status: "ok".into() })
 }
 
-pub fn delete_if(tx: &mut Tx, req: DeleteV2Request) -> Result<DeleteResponse> {
-    versions::check(tx.get(&ENTRY)?.map(|held| held.version), false, req.if_version)?;
-    delete(tx, DeleteRequest { key: req.key })
-}
-
 pub fn increment(tx: &mut Tx, req: IncrementRequest) -> Result<IncrementResponse> {
-    increment_expiring(tx, req.into())
-}
-
-pub fn increment_expiring(tx: &mut Tx, req: IncrementV2Request) -> Result<IncrementResponse> {
     let value = count(tx, req.value, i64::checked_add, req.ttl)?;
     Ok(IncrementResponse { key: req.key, value })
 }

@@ -29,14 +29,10 @@ pub fn service() -> Service {
         .command(get_delete)
         .handler(get_many)
         .handler(set_many)
-        .command(delete_if)
-        .command(increment_expiring)
         .refuses::<GetRequest>(&[MISSING_KEY])
         .refuses::<SetRequest>(&[MISSING_KEY, VALUE_TOO_BIG, CONTRADICTION, NOT_ABSENT, OTHER_VERSION])
-        .refuses::<DeleteRequest>(&[MISSING_KEY])
-        .refuses::<DeleteV2Request>(&[MISSING_KEY, OTHER_VERSION])
+        .refuses::<DeleteRequest>(&[MISSING_KEY, OTHER_VERSION])
         .refuses::<IncrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
-        .refuses::<IncrementV2Request>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<DecrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<TouchRequest>(&[MISSING_KEY])
         .refuses::<GetDeleteRequest>(&[MISSING_KEY])
@@ -64,7 +60,7 @@ pub fn service() -> Service {
         )
         .example(
             "Increment a counter",
-            IncrementRequest { key: counter(), value: 2 },
+            IncrementRequest { key: counter(), value: 2, ttl: 0 },
             IncrementResponse { key: counter(), value: 2 },
         )
         .example(
@@ -104,15 +100,15 @@ pub fn service() -> Service {
         )
         .example(
             "Delete a key only if it is unchanged",
-            DeleteV2Request { key: counter(), if_version: 2 },
+            DeleteRequest { key: counter(), if_version: 2 },
             DeleteResponse { status: ok() },
         )
         .example(
             "Count for a minute",
-            IncrementV2Request { key: counter(), value: 1, ttl: 60 },
+            IncrementRequest { key: counter(), value: 1, ttl: 60 },
             IncrementResponse { key: counter(), value: 1 },
         )
-        .example("Delete a key", DeleteRequest { key: name() }, DeleteResponse { status: ok() })
+        .example("Delete a key", DeleteRequest { key: name(), if_version: 0 }, DeleteResponse { status: ok() })
 }
 
 fn entry(key: &str, if_absent: bool) -> SetRequest {

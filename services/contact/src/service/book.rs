@@ -211,7 +211,7 @@ impl Book {
     }
 
     /// Returns the contacts to create, and the response without their ids.
-    pub fn into_parts(self) -> (Vec<CreateRequest>, ImportV2Response) {
+    pub fn into_parts(self) -> (Vec<CreateRequest>, ImportResponse) {
         let warning = |((property, message), (line, count)): ((String, &str), (u32, u32))| ImportWarning {
             property,
             message: message.into(),
@@ -220,7 +220,7 @@ impl Book {
         };
         let warnings = self.warnings.into_iter().map(warning).collect();
         let contacts = self.contacts.into_iter().map(|(_, contact)| contact).collect();
-        (contacts, ImportV2Response { ids: vec![], skipped: self.skipped, warnings })
+        (contacts, ImportResponse { ids: vec![], skipped: self.skipped, warnings })
     }
 }
 

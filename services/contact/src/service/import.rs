@@ -14,16 +14,7 @@ use wire::Outcome;
 /// How many `Create` calls run at once. It is well below what a shard's mailbox holds.
 const CONCURRENT_CREATES: usize = 500;
 
-/// The first version of `Import`. Its response cannot list skipped contacts, so it rejects the file if any contact
-/// would be skipped.
 pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
-    // vCard is the default value of `format`, so it may also mean that the caller did not specify a format.
-    let format = Some(req.format).filter(|format| *format != Format::Vcard);
-    let request = ImportV2Request::default().format(format).content(req.content).all_or_nothing(true);
-    Ok(ImportResponse { ids: import_v2(cx, request).await?.ids })
-}
-
-pub async fn import_v2(cx: Cx, req: ImportV2Request) -> Result<ImportV2Response> {
     let book = cx.compute(move || read(&req)).await?.map_err(|why| BAD_IMPORT.because(format!("content: {why}")))?;
     let (contacts, mut response) = book.into_parts();
     // The first contact is created on its own. If the request id was already used for another file, the call then fails
@@ -40,7 +31,7 @@ pub async fn import_v2(cx: Cx, req: ImportV2Request) -> Result<ImportV2Response>
 }
 
 /// Reads the file. An error says why nothing can be imported.
-pub fn read(req: &ImportV2Request) -> Result<Book, String> {
+pub fn read(req: &ImportRequest) -> Result<Book, String> {
     if req.content.starts_with("PK\u{3}\u{4}") {
         return Err("this is a ZIP archive or an Excel workbook: unpack it, or save the sheet as CSV".into());
     }

@@ -29,14 +29,12 @@ pub fn service() -> Service {
         .handler(search::birthdays)
         .handler(export::export)
         .handler(import::import)
-        .handler(import::import_v2)
         .gather(search::by_birthday())
         .refuses::<CreateRequest>(&[MISSING_NAME, TOO_LARGE])
         .refuses::<ReadRequest>(&[MISSING_ID, NOT_FOUND])
         .refuses::<UpdateRequest>(&[MISSING_ID, NOT_FOUND, STALE_VERSION, UNKNOWN_FIELD, MISSING_NAME, TOO_LARGE])
         .refuses::<DeleteRequest>(&[MISSING_ID])
-        .refuses::<ImportRequest>(&[BAD_IMPORT])
-        .refuses::<ImportV2Request>(&[BAD_IMPORT]);
+        .refuses::<ImportRequest>(&[BAD_IMPORT]);
     examples(service)
 }
 
@@ -81,13 +79,17 @@ fn examples(service: Service) -> Service {
         .example("Delete a contact", DeleteRequest { id: id() }, DeleteResponse {})
         .example(
             "Add contacts from a spreadsheet",
-            ImportRequest { format: Format::Csv, content: "name,emails\nAnn,work: ann@example.com".into() },
-            ImportResponse { ids: vec!["bd4ed4a5-58f3-47c9-8364-31c9d4d29a0d".into()] },
+            ImportRequest {
+                format: Some(Format::Csv),
+                content: "name,emails\nAnn,work: ann@example.com".into(),
+                ..Default::default()
+            },
+            ImportResponse { ids: vec!["bd4ed4a5-58f3-47c9-8364-31c9d4d29a0d".into()], ..Default::default() },
         )
         .example(
             "Import a file and see which rows were skipped",
-            ImportV2Request::default().content("First Name;Last Name;City\nBen;Okafor;Leeds\n;;York".into()),
-            ImportV2Response::default()
+            ImportRequest::default().content("First Name;Last Name;City\nBen;Okafor;Leeds\n;;York".into()),
+            ImportResponse::default()
                 .ids(vec!["67800bb0-815b-4a6a-8d60-f1643fa991e4".into()])
                 .skipped(vec![SkippedContact { number: 2, line: 3, reason: "contact name is required".into() }]),
         )

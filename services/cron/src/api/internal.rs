@@ -1,4 +1,4 @@
-//! The internal requests that make and record the attempts of a run. They are used from format 4 on.
+//! The internal requests that make and record the attempts of a run.
 
 use super::{BODY, CALLBACK, COUNT, HEADERS, ID, METHOD, RUN, SIGNATURE, WHY};
 use std::collections::BTreeMap;

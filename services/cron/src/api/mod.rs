@@ -20,19 +20,17 @@ endpoints! { cron [BuiltIn]:
     [Grantable, ChangesDefinitions] Command Pause(PauseRequest) -> PauseResponse, key id;
     [Grantable, ChangesDefinitions] Command Resume(ResumeRequest) -> ResumeResponse, key id;
     [RevealsCredentials, ChangesDefinitions]
-    since(wire::Format::V4) sensitive Command Create(CreateRequest) -> ScheduleResponse, key id or new;
+    sensitive Command Create(CreateRequest) -> ScheduleResponse, key id or new;
     [Grantable, RevealsCredentials, ChangesDefinitions, Overwrites]
-    since(wire::Format::V4) sensitive Command RotateSecret(RotateSecretRequest) -> ScheduleResponse, key id;
+    sensitive Command RotateSecret(RotateSecretRequest) -> ScheduleResponse, key id;
     internal Command Fire(FireRequest) -> Nothing, key id;
     internal Command Delivered(DeliveredRequest) -> Nothing, key id;
     internal Command Failed(FailedRequest) -> Nothing, key id;
     internal Handler Deliver(DeliverRequest) -> Nothing;
-    since(wire::Format::V4) {
-        internal sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
-        internal Command Attempted(AttemptedRequest) -> Nothing, key id;
-        internal Command Retry(RetryRequest) -> Nothing, key id;
-        internal Handler Attempt(AttemptRequest) -> Nothing;
-    }
+    internal sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
+    internal Command Attempted(AttemptedRequest) -> Nothing, key id;
+    internal Command Retry(RetryRequest) -> Nothing, key id;
+    internal Handler Attempt(AttemptRequest) -> Nothing;
 }
 
 /// The number of runs that a job's history keeps.

@@ -10,7 +10,6 @@ use sdk::fetch::Url;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use std::time::Duration;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// The longest delay after which a recurring run that could not start on time is still started.
 const CATCH_UP: Duration = Duration::from_secs(3600);
@@ -21,9 +20,6 @@ const POSTPONEMENT: Duration = Duration::from_secs(10);
 
 pub fn schedule(tx: &mut Tx, req: ScheduleRequest) -> Result<ScheduleResponse> {
     let schedule = parse(&req.interval)?;
-    if schedule.needs_format_4() && !tx.is_active(sdk::Format::V4) {
-        return Err(UPGRADE_PENDING.refuse("six fields, L, W and # need format 4: upgrade every node, then try again"));
-    }
     let job = insert(tx, req, schedule.next(tx.now()))?;
     with_secret(tx, job)
 }
@@ -89,7 +85,7 @@ pub fn trigger(tx: &mut Tx, _: TriggerRequest) -> Result<TriggerResponse> {
         return Err(STILL_RUNNING.because("the previous run has not finished"));
     }
     let fire = tx.now();
-    runs::start(tx, &mut job, fire, 0, None)?;
+    runs::start(tx, &mut job, fire, 0)?;
     tx.put(&JOB, &job)?;
     Ok(TriggerResponse { fire })
 }
@@ -133,7 +129,7 @@ fn fire_recurring(tx: &mut Tx, job: &mut StoredJob) -> Result<Option<Time>> {
         } else if runs::is_running(tx)? {
             runs::record(tx, job, not_run(Status::Skipped))?;
         } else {
-            runs::start(tx, job, latest, before, missed.next)?;
+            runs::start(tx, job, latest, before)?;
         }
     }
     Ok(missed.next)
@@ -147,7 +143,7 @@ fn fire_one_off(tx: &mut Tx, job: &mut StoredJob) -> Result<Option<Time>> {
         return Ok(Some(tx.now().plus(POSTPONEMENT)));
     }
     tx.delete(&ONE_OFF)?;
-    runs::start(tx, job, at, 0, None)?;
+    runs::start(tx, job, at, 0)?;
     Ok(None)
 }
 

@@ -1,8 +1,7 @@
 //! The lifecycle of a run: its start, its attempts, its retries and its entry in the history.
 //!
-//! In format 4 each attempt is a separate durable job. It reports its result to [`attempted`], which records it and
-//! sets a timer for the retry. Before format 4, one durable job makes all attempts of a run at fixed intervals, and
-//! only the end of the run is recorded.
+//! Each attempt is a separate durable job. It reports its result to [`attempted`], which records it and sets a timer for
+//! the retry. A run that was stored in format 3 has one durable job for all its attempts, and records only its end.
 
 use super::rows::*;
 use super::{signing, state};
@@ -30,26 +29,12 @@ pub fn is_running(tx: &Tx) -> Result<bool> {
     Ok(tx.get(&ACTIVE_RUN)?.is_some() || matches!(tx.job(CALL)?, Some(JobState::Waiting | JobState::Running)))
 }
 
-/// Starts the run that was due at `fire`. `next` is the time of the following run.
-pub fn start(tx: &mut Tx, job: &mut StoredJob, fire: Time, missed: u32, next: Option<Time>) -> Result<()> {
+/// Starts the run that was due at `fire`.
+pub fn start(tx: &mut Tx, job: &mut StoredJob, fire: Time, missed: u32) -> Result<()> {
     record(tx, job, StoredRun { fire_ns: fire.0, missed, ..StoredRun::default() })?;
-    // A new leader may briefly not know that format 4 is active. Signing salts are only written in format 4, so a job
-    // that has them also shows that the format is active.
-    if tx.is_active(sdk::Format::V4) || tx.get(&SALTS)?.is_some() {
-        let active = ActiveRun { run: job.runs, fire, attempts: 0, retries: 0 };
-        tx.put(&ACTIVE_RUN, &active)?;
-        return start_attempt(tx, job, &active);
-    }
-    let left = next.map_or(Duration::MAX, |next| tx.now().until(next));
-    let mut spent = Duration::ZERO;
-    let within = |wait: &&Duration| {
-        spent += **wait;
-        spent < left
-    };
-    let waits: Vec<Duration> = WAITS.iter().take_while(within).copied().collect();
-    let (id, run, (signature, _)) = (tx.key().to_string(), job.runs, signing::signatures(tx, fire)?);
-    let call = DeliverRequest { id: id.clone(), run, fire, callback: job.callback.clone(), signature };
-    tx.start(CALL, call, Retry::after(&waits))?.if_failed(FailedRequest { id, run, why: String::new() })
+    let active = ActiveRun { run: job.runs, fire, attempts: 0, retries: 0 };
+    tx.put(&ACTIVE_RUN, &active)?;
+    start_attempt(tx, job, &active)
 }
 
 /// Adds a run to the history, and drops the oldest one if the history is full.

@@ -13,7 +13,7 @@ use service_support_common::inner;
 use service_support_delivery::{self as delivery, Attempts, Record, State};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wire::{Format, Outcome};
+use wire::Outcome;
 
 const SEND_WAIT: Duration = Duration::from_secs(5);
 /// How long `Submit` waits for the result. It is shorter than a call's default deadline, which leaves the calling
@@ -25,7 +25,7 @@ pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendR
         return Err(MISSING_FIELD.because("Missing from name"));
     }
     let mail = checked(req)?;
-    unsubscribe::check(&cx, &mail)?;
+    unsubscribe::check(&mail)?;
     let sender =
         provider::choose(&cx, fallback).and_then(|chosen| Senders::load(&cx, chosen.sender())?.check(&mail.from));
     let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
@@ -125,16 +125,7 @@ async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> R
     inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
     Class::of(mail, attempts).spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
     let to = address::split(&mail.to).1.to_string();
-    // A node of release 0.1.1 may deliver the mail, and it cannot parse addresses that include a name.
-    let unnamed = (!cx.is_active(Format::V5)).then(|| without_names(mail.clone()));
-    delivery::enqueue::<Email>(cx, id, to, unnamed.as_ref().unwrap_or(mail), attempts).await
-}
-
-fn without_names(mut mail: SendRequest) -> SendRequest {
-    for mailbox in [&mut mail.to, &mut mail.reply_to].into_iter().chain(&mut mail.cc).chain(&mut mail.bcc) {
-        *mailbox = address::split(mailbox).1.to_string();
-    }
-    mail
+    delivery::enqueue::<Email>(cx, id, to, mail, attempts).await
 }
 
 fn response(id: String, Record { state, detail, .. }: Record) -> Result<SendResponse> {

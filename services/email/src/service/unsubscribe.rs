@@ -2,11 +2,9 @@
 
 use super::class::Class;
 use crate::api::*;
-use sdk::Format;
 use sdk::fetch::Url;
 use sdk::prelude::*;
 use sdk::settings::Setting;
-use wire::error::reasons::UPGRADE_PENDING;
 
 pub static SHARED_URL: Setting = Setting::text(
     "email.list_unsubscribe",
@@ -25,14 +23,10 @@ fn fits_header(url: &str) -> bool {
     url.len() <= URL_BYTES_MAX && url.bytes().all(|c| c.is_ascii_graphic() && !b"<>".contains(&c))
 }
 
-pub fn check(cx: &Cx, mail: &SendRequest) -> Result<()> {
+pub fn check(mail: &SendRequest) -> Result<()> {
     let url = &mail.unsubscribe_url;
     if url.is_empty() {
         return Ok(());
-    }
-    // Gate: subscribed mail.
-    if !cx.is_active(Format::V7) {
-        return Err(UPGRADE_PENDING.refuse("unsubscribe_url works once every node has been upgraded"));
     }
     if !fits_header(url) || Url::parse(url).is_err() {
         return Err(

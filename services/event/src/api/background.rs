@@ -1,22 +1,8 @@
-//! The internal requests that were added since format 4. Timers and jobs send most of them.
+//! The internal requests for offers, delays, retries and webhooks. Timers and jobs send most of them.
 
 use super::*;
 
 wire::api_types! {
-    /// Works like `Next`, and also returns the numbers of the attempts.
-    pub struct NextV2Request {
-        /// The name of the topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// The consumer's progress and capacity.
-        pub next: NextRequest,
-        /// Whether the consumer reads offers. An offer is an event that is assigned to the consumer as it is published.
-        pub reads_offers: bool,
-        /// The field of the same name in the `Consume` request.
-        #[schemars(transform = PREFETCH.on())]
-        pub prefetch: i32,
-    }
-
     /// Counts the unfinished events that are assigned to a consumer.
     pub struct HoldingRequest {
         /// The name of the topic.
@@ -34,14 +20,6 @@ wire::api_types! {
     pub struct HoldingResponse {
         /// The number of events.
         pub events: i32,
-    }
-
-    /// Events for one consumer, with the numbers of their attempts.
-    pub struct NextV2Response {
-        /// The events.
-        pub next: NextResponse,
-        /// The number of each event's attempt.
-        pub attempts: Vec<u32>,
     }
 
     /// Reads an offer: an event that was assigned to the consumer as it was published.
@@ -72,7 +50,7 @@ wire::api_types! {
     /// A new offer for a waiting consumer, or a signal to call `Next`.
     pub struct OfferResponse {
         /// The offered event, if there is a new one. It is in its first attempt.
-        pub event: Option<ConsumeResponse>,
+        pub event: Option<TopicEvent>,
         /// The sequence number of the event.
         pub seq: u64,
         /// Whether the group may have events that the consumer must ask for with `Next`.

@@ -26,7 +26,7 @@ wire::api_types! {
 
 impl CausesRequest {
     /// Asks for the contexts of `events`.
-    pub fn of(topic: &str, events: &[super::ConsumeResponse]) -> CausesRequest {
+    pub fn of(topic: &str, events: &[super::TopicEvent]) -> CausesRequest {
         CausesRequest { topic: topic.into(), ids: events.iter().map(|event| event.id.clone()).collect() }
     }
 }

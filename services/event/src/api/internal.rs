@@ -1,10 +1,26 @@
-//! The internal requests that predate format 4. A stream uses them to read a topic, and a consumer to take part in its
-//! group.
+//! The internal requests with which a stream reads a topic, and a consumer takes part in its group.
 
-use super::{ConsumeResponse, ID, NAME, OFFSET, SEQ, SEQS, TOPIC};
+use super::{ID, NAME, OFFSET, PREFETCH, SEQ, SEQS, TOPIC};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use wire::Rfc3339;
+use wire::{JsonObject, Rfc3339};
+
+/// One event of a topic, apart from any attempt to handle it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct TopicEvent {
+    /// The name of the topic.
+    pub topic: String,
+    /// The id of the event.
+    pub id: String,
+    /// When the event was published. It is later than every earlier event of the topic.
+    pub timestamp: Rfc3339,
+    /// The message, a JSON object.
+    pub message: JsonObject,
+    /// The ordering key, if the event has one.
+    pub key: String,
+    /// Whether events between the previous one and this one were deleted before they could be delivered.
+    pub gap: bool,
+}
 
 /// Finds the position at which a consumer starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -43,7 +59,7 @@ pub struct AfterRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AfterResponse {
     /// The events in order.
-    pub events: Vec<ConsumeResponse>,
+    pub events: Vec<TopicEvent>,
     /// The sequence number of the last event.
     pub last: u64,
 }
@@ -93,46 +109,52 @@ pub struct JoinRequest {
     pub reset: bool,
 }
 
-/// Reports a consumer's progress and asks for more events.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct NextRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The id of the consumer.
-    #[schemars(transform = ID.on())]
-    pub member: String,
-    /// The sequence numbers of the events that the consumer's client has received.
-    #[schemars(transform = SEQS.on())]
-    pub done: Vec<u64>,
-    /// The sequence numbers of the events that are in flight to the client.
-    #[schemars(transform = SEQS.on())]
-    pub held: Vec<u64>,
-    /// How many more events the consumer can accept.
-    #[schemars(transform = OFFSET.on())]
-    pub want: u32,
-    /// The seconds allowed for an `Ack`. 0 means that an event is finished as soon as the client receives it.
-    #[schemars(transform = OFFSET.on())]
-    pub ack_wait: u32,
-}
+wire::api_types! {
+    /// Reports a consumer's progress and asks for more events.
+    pub struct NextRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The id of the consumer.
+        #[schemars(transform = ID.on())]
+        pub member: String,
+        /// The sequence numbers of the events that the consumer's client has received.
+        #[schemars(transform = SEQS.on())]
+        pub done: Vec<u64>,
+        /// The sequence numbers of the events that are in flight to the client.
+        #[schemars(transform = SEQS.on())]
+        pub held: Vec<u64>,
+        /// How many more events the consumer can accept.
+        #[schemars(transform = OFFSET.on())]
+        pub want: u32,
+        /// The seconds allowed for an `Ack`. 0 means that an event is finished as soon as the client receives it.
+        #[schemars(transform = OFFSET.on())]
+        pub ack_wait: u32,
+        /// Whether the consumer reads offers. An offer is an event that is assigned to the consumer as it is published.
+        pub reads_offers: bool,
+        /// The field of the same name in the `Consume` request.
+        #[schemars(transform = PREFETCH.on())]
+        pub prefetch: i32,
+    }
 
-/// Events for one consumer.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct NextResponse {
-    /// The events in order.
-    pub events: Vec<ConsumeResponse>,
-    /// The sequence numbers of the events.
-    pub seqs: Vec<u64>,
-    /// The current counters of the group.
-    pub state: StateResponse,
-    /// Whether more events are available than fit in this reply.
-    pub more: bool,
-    /// Whether the consumer holds the most events that are allowed.
-    pub full: bool,
+    /// Events for one consumer.
+    pub struct NextResponse {
+        /// The events in order.
+        pub events: Vec<TopicEvent>,
+        /// The sequence numbers of the events.
+        pub seqs: Vec<u64>,
+        /// The current counters of the group.
+        pub state: StateResponse,
+        /// Whether more events are available than fit in this reply.
+        pub more: bool,
+        /// Whether the consumer holds the most events that are allowed.
+        pub full: bool,
+        /// The number of each event's attempt.
+        pub attempts: Vec<u32>,
+    }
 }
 
 /// Removes a consumer that left or whose lease expired, and releases the events that it had not taken.

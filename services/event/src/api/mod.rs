@@ -4,7 +4,7 @@ mod background;
 mod causes;
 #[doc(hidden)]
 pub mod changes;
-mod extensions;
+mod consume;
 mod internal;
 mod protection;
 mod queue;
@@ -16,7 +16,7 @@ mod watch;
 pub use background::*;
 #[doc(hidden)]
 pub use causes::*;
-pub use extensions::*;
+pub use consume::*;
 pub use internal::*;
 #[doc(hidden)]
 pub use protection::*;
@@ -30,7 +30,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trigger::{PeekRequest, PeekResponse, SettleRequest, SettleResponse, SubscribeRequest, UnsubscribeRequest};
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Reason, Rfc3339, endpoints};
+use wire::{JsonObject, Reason, Rfc3339, endpoints};
 
 endpoints! { event [BuiltIn, InPackages, StartsWork]:
     [Grantable, PublishesTo("topic")] Command Publish(PublishRequest) -> PublishResponse, key topic;
@@ -43,25 +43,16 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
     [Grantable, RevealsCredentials] Query Groups(GroupsRequest) -> GroupsResponse, key topic;
     [Grantable, ChangesDefinitions] frees Command Delete(DeleteRequest) -> DeleteResponse, key topic;
 
-    extends(PublishRequest) Command PublishV2(PublishV2Request) -> PublishResponse, key topic;
-    extends(PublishBatchRequest) Command PublishBatchV2(PublishBatchV2Request) -> PublishBatchResponse, key topic;
-    replaces(ConsumeRequest) Stream ConsumeV2(ConsumeV2Request) -> ConsumeV2Response;
-    extends(NackRequest) Command NackV2(NackV2Request) -> NackResponse, key topic;
-    extends(TopicsRequest) Gather TopicsV2(TopicsV2Request) -> TopicsResponse, page(topics: Topic, 100..1000);
-    extends(GroupsRequest) Query GroupsV2(GroupsV2Request) -> GroupsV2Response, key topic;
-
-    since(Format::V4) {
-        [Grantable, ChangesDefinitions, Overwrites]
-        Command ConfigureGroup(ConfigureGroupRequest) -> ConfigureGroupResponse, key topic;
-        [Grantable, ChangesDefinitions] frees Command DeleteGroup(DeleteGroupRequest) -> DeleteResponse, key topic;
-        [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse, key topic;
-        [Grantable] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts, key topic;
-        [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
-        [RevealsCredentials, ChangesDefinitions, Overwrites]
-        sensitive Command SetWebhook(SetWebhookRequest) -> SetWebhookResponse, key topic;
-        [Grantable, ChangesDefinitions] frees Command DeleteWebhook(DeleteWebhookRequest) -> DeleteResponse, key topic;
-    }
-    [Grantable] since(Format::V5) Command Extend(ExtendRequest) -> ExtendResponse, key topic;
+    [Grantable, ChangesDefinitions, Overwrites]
+    Command ConfigureGroup(ConfigureGroupRequest) -> ConfigureGroupResponse, key topic;
+    [Grantable, ChangesDefinitions] frees Command DeleteGroup(DeleteGroupRequest) -> DeleteResponse, key topic;
+    [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse, key topic;
+    [Grantable] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts, key topic;
+    [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
+    [RevealsCredentials, ChangesDefinitions, Overwrites]
+    sensitive Command SetWebhook(SetWebhookRequest) -> SetWebhookResponse, key topic;
+    [Grantable, ChangesDefinitions] frees Command DeleteWebhook(DeleteWebhookRequest) -> DeleteResponse, key topic;
+    [Grantable] Command Extend(ExtendRequest) -> ExtendResponse, key topic;
     // This is a part of deploying a trigger, and the tokens for that may be older than this endpoint.
     [
         ChangesDefinitions,
@@ -69,7 +60,7 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
         AlsoAllowedWith(&["event:Consume", "function:Update"]),
         AlsoAllowedWith(&["event:Consume", "workflow:Deploy"])
     ]
-    since(Format::V7) Command ReserveTrigger(ReserveTriggerRequest) -> ReserveTriggerResponse, key topic;
+    Command ReserveTrigger(ReserveTriggerRequest) -> ReserveTriggerResponse, key topic;
 
     internal Query Place(PlaceRequest) -> PlaceResponse, key topic;
     internal Query After(AfterRequest) -> AfterResponse, key topic;
@@ -80,34 +71,29 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
     internal Command Late(LateRequest) -> LeaveResponse, key topic;
     internal frees Command Trim(TrimRequest) -> LeaveResponse, key topic;
 
-    since(Format::V4) {
-        internal Command Watch(WatchRequest) -> LeaveResponse, key topic;
-        internal Command NextV2(NextV2Request) -> NextV2Response, key topic;
-        internal Query Offer(OfferRequest) -> OfferResponse, key topic;
-        internal Command PublishDue(PublishDueRequest) -> LeaveResponse, key topic;
-        internal Command Retry(RetryRequest) -> LeaveResponse, key topic;
-        internal Command Keep(KeepRequest) -> LeaveResponse, key topic;
-        internal frees Command Expire(ExpireRequest) -> LeaveResponse, key topic;
-        internal Command Dispatch(DispatchRequest) -> LeaveResponse, key topic;
-        internal Handler Post(PostRequest) -> LeaveResponse;
-        internal sensitive Query Sign(SignRequest) -> SignResponse, key topic;
-        internal Command Posted(PostedRequest) -> LeaveResponse, key topic;
-    }
-    since(Format::V5) internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
-    since(Format::V6) internal Query Causes(CausesRequest) -> Causes, key topic;
-    since(Format::V6) internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
-    since(Format::V7) {
-        internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
-        internal Command Subscribe(SubscribeRequest) -> LeaveResponse, key topic;
-        internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse, key topic;
-        internal Command Proceed(ProceedRequest) -> LeaveResponse, key topic;
-        internal Query Peek(PeekRequest) -> PeekResponse, key topic;
-        internal Command Settle(SettleRequest) -> SettleResponse, key topic;
-        internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
-        internal Handler Protect(ProtectRequest) -> LeaveResponse;
-        internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;
-        internal Command PublishChanges(PublishChangesRequest) -> LeaveResponse, key topic;
-    }
+    internal Command Watch(WatchRequest) -> LeaveResponse, key topic;
+    internal Query Offer(OfferRequest) -> OfferResponse, key topic;
+    internal Command PublishDue(PublishDueRequest) -> LeaveResponse, key topic;
+    internal Command Retry(RetryRequest) -> LeaveResponse, key topic;
+    internal Command Keep(KeepRequest) -> LeaveResponse, key topic;
+    internal frees Command Expire(ExpireRequest) -> LeaveResponse, key topic;
+    internal Command Dispatch(DispatchRequest) -> LeaveResponse, key topic;
+    internal Handler Post(PostRequest) -> LeaveResponse;
+    internal sensitive Query Sign(SignRequest) -> SignResponse, key topic;
+    internal Command Posted(PostedRequest) -> LeaveResponse, key topic;
+    internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
+    internal Query Causes(CausesRequest) -> Causes, key topic;
+    internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
+    internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
+    internal Command Subscribe(SubscribeRequest) -> LeaveResponse, key topic;
+    internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse, key topic;
+    internal Command Proceed(ProceedRequest) -> LeaveResponse, key topic;
+    internal Query Peek(PeekRequest) -> PeekResponse, key topic;
+    internal Command Settle(SettleRequest) -> SettleResponse, key topic;
+    internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
+    internal Handler Protect(ProtectRequest) -> LeaveResponse;
+    internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;
+    internal Command PublishChanges(PublishChangesRequest) -> LeaveResponse, key topic;
 }
 
 /// The largest message, in bytes of JSON.
@@ -175,10 +161,8 @@ const NEWS: Bound = Bound::items(1, BATCH_MAX);
 const SEQ: Bound = Bound::range(0, i64::MAX);
 const SEQS: Bound = Bound::items(0, 64).each(&SEQ);
 
-wire::extended_types! {
-    /// Publishes an event to the consumers of a topic. It is kept for seven days.
-    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
+wire::api_types! {
+    /// Publishes an event to the consumers of a topic, now or later. It is kept for seven days from then.
     pub struct PublishRequest {
         /// The topic to publish to.
         #[schemars(transform = TOPIC.on())]
@@ -189,11 +173,6 @@ wire::extended_types! {
         /// An optional ordering key. Within a group, events with the same key are consumed one after another.
         #[schemars(transform = NAME.on())]
         pub key: String,
-    }
-
-    /// Publishes an event to the consumers of a topic, now or later. It is kept for seven days from then.
-    pub struct PublishV2Request {
-        ..,
         /// The milliseconds after which the event enters the topic. Nobody sees it until then.
         #[schemars(transform = DELAY.on())]
         pub delay_ms: i64,
@@ -221,10 +200,8 @@ pub struct News {
     pub key: String,
 }
 
-wire::extended_types! {
-    /// Publishes several events in order. Either all of them are stored or none is.
-    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
+wire::api_types! {
+    /// Publishes several events in order, now or later. Either all of them are stored or none is.
     pub struct PublishBatchRequest {
         /// The topic to publish to.
         #[schemars(transform = TOPIC.on())]
@@ -232,11 +209,6 @@ wire::extended_types! {
         /// The events in order.
         #[schemars(transform = NEWS.on())]
         pub events: Vec<News>,
-    }
-
-    /// Publishes several events in order, now or later. Either all of them are stored or none is.
-    pub struct PublishBatchV2Request {
-        ..,
         /// The milliseconds after which the events enter the topic. Nobody sees them until then.
         #[schemars(transform = DELAY.on())]
         pub delay_ms: i64,
@@ -250,53 +222,6 @@ wire::extended_types! {
 pub struct PublishBatchResponse {
     /// The ids of the events, in order.
     pub ids: Vec<String>,
-}
-
-/// Streams the events of a topic, starting now or at an earlier position.
-///
-/// Without a group, every consumer receives every event. Within a group, each event is delivered at least once: it goes
-/// to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event counts as
-/// taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose events. A group
-/// keeps its position while it has no consumers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ConsumeRequest {
-    /// The topic to subscribe to.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The consumer group that shares the events, if any.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The RFC 3339 time to start at, which may have milliseconds. If it is left out, the stream starts now.
-    pub offset: Rfc3339,
-    /// The id of the event to start after. To resume a broken stream, pass the last id received.
-    #[schemars(transform = ID.on())]
-    pub after: String,
-    /// Whether an existing group restarts at `offset` or `after` instead of its stored position.
-    pub reset: bool,
-    /// Whether an event in a group must be acknowledged with `Ack`. Otherwise it is finished on delivery.
-    pub manual_ack: bool,
-    /// With `manual_ack`, how many seconds a consumer has to acknowledge an event before it goes to another consumer.
-    /// The time starts when the consumer finishes the previous event. The default is 30.
-    #[schemars(transform = WAIT.on())]
-    pub ack_wait: i64,
-}
-
-/// One event of a topic.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ConsumeResponse {
-    /// The name of the topic.
-    pub topic: String,
-    /// The id of the event.
-    pub id: String,
-    /// When the event was published. It is later than every earlier event of the topic.
-    pub timestamp: Rfc3339,
-    /// The message, a JSON object.
-    pub message: JsonObject,
-    /// The ordering key, if the event has one.
-    pub key: String,
-    /// Whether events between the previous one and this one were deleted before they could be delivered.
-    pub gap: bool,
 }
 
 /// Reads the stored events of a topic, oldest first.
@@ -354,12 +279,10 @@ pub struct AckResponse {
     pub events: i32,
 }
 
-wire::extended_types! {
+wire::api_types! {
     /// Rejects events, so that the group receives them again.
     ///
     /// An event returns after the group's back-off. After its last attempt it becomes a dead letter.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(default)]
     pub struct NackRequest {
         /// The topic of the events.
         #[schemars(transform = TOPIC.on())]
@@ -370,13 +293,6 @@ wire::extended_types! {
         /// The ids of the events.
         #[schemars(transform = IDS.on())]
         pub ids: Vec<String>,
-    }
-
-    /// Rejects events, so that the group receives them again.
-    ///
-    /// An event returns after the group's back-off. After its last attempt it becomes a dead letter.
-    pub struct NackV2Request {
-        ..,
         /// The milliseconds until the next attempt, in place of the group's back-off. 0 means at once.
         #[schemars(transform = RETRY_DELAY.on())]
         pub delay_ms: Option<i32>,
@@ -396,16 +312,6 @@ wire::extended_types! {
 pub struct NackResponse {
     /// How many of the events were still waiting for an acknowledgement.
     pub events: i32,
-}
-
-/// Lists the topics that have events.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct TopicsRequest {
-    /// The most topics to return. The default is 100.
-    pub limit: i64,
-    /// The cursor of the previous page. Leave it empty for the first page.
-    pub cursor: String,
 }
 
 /// A topic.
@@ -428,35 +334,6 @@ pub struct TopicsResponse {
     pub topics: Vec<Topic>,
     /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
-}
-
-/// Lists the consumer groups of a topic, with their progress.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct GroupsRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-}
-
-/// A group of consumers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Group {
-    /// The name.
-    pub name: String,
-    /// The number of connected consumers.
-    pub consumers: i32,
-    /// The number of events that the group has not finished.
-    pub lag: i64,
-    /// How many of those events are assigned to a consumer.
-    pub given: i64,
-}
-
-/// The groups of a topic.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct GroupsResponse {
-    /// The first 1,000 groups, ordered by name.
-    pub groups: Vec<Group>,
 }
 
 /// Deletes a topic with its events and the positions of its groups.

@@ -1,4 +1,4 @@
-//! The internal requests that extend the request ids of failed events. They exist since format 7.
+//! The internal requests that extend the request ids of failed events.
 
 use super::*;
 

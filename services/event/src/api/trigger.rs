@@ -4,10 +4,9 @@
 //! group has an event for it. A job of its own service then alternates [`peek`] and [`Delivery::settle`], and the
 //! consumer subscribes again when that job ends. The job therefore waits whenever the account's code is paused.
 
-use super::{ConsumeResponse, DETAIL, DETAIL_BYTES_MAX, ID, NAME, OFFSET, SEQ, TOPIC};
-use sdk::{Cx, Format, Result};
+use super::{DETAIL, DETAIL_BYTES_MAX, ID, NAME, OFFSET, SEQ, TOPIC, TopicEvent};
+use sdk::{Cx, Result};
 use wire::Reason;
-use wire::error::reasons::UPGRADE_PENDING;
 use wire::limits::Bound;
 
 /// A trigger's `group` is not a name, or its back-off exceeds the longest one.
@@ -56,8 +55,9 @@ wire::api_types! {
         pub failures: u32,
         /// Whether it may be handling an event.
         pub is_busy: bool,
-        /// Whether its events are retried for a day by default, and block only their own keys meanwhile.
-        pub outlasts_outages: bool,
+        /// Unused. It keeps the place of a field that stored groups and messages have.
+        #[serde(rename = "outlasts_outages")]
+        pub reserved: bool,
         /// The version of its code.
         #[schemars(transform = OFFSET.on())]
         pub version: u32,
@@ -92,7 +92,7 @@ wire::api_types! {
     /// One attempt to handle an event.
     pub struct Delivery {
         /// The event.
-        pub event: ConsumeResponse,
+        pub event: TopicEvent,
         /// The consumer's group.
         pub group: String,
         /// The sequence number of the event.
@@ -159,6 +159,14 @@ wire::api_types! {
     }
 }
 
+impl SubscribeRequest {
+    /// Returns whether the consumer's events are retried for a day by default, and block only their own keys meanwhile.
+    /// That holds for functions. A workflow's trigger only starts runs, which have retries of their own.
+    pub fn outlasts_outages(&self) -> bool {
+        !self.consumer.starts_with(super::WORKFLOW_WATCHER)
+    }
+}
+
 impl TriggerSettings {
     /// Returns the full name of the group of `consumer`.
     pub fn group_of(&self, consumer: &str) -> String {
@@ -168,8 +176,8 @@ impl TriggerSettings {
         }
     }
 
-    /// Refuses settings that are not valid, or that some node would ignore.
-    pub fn check(&self, cx: &Cx) -> Result<()> {
+    /// Refuses settings that are not valid.
+    pub fn check(&self) -> Result<()> {
         let TriggerSettings { group, backoff_ms, max_backoff_ms, .. } = self;
         if !group.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
             return Err(BAD_TRIGGER.because(format!("group: {group:?} may hold only letters, digits, - and _")));
@@ -177,10 +185,6 @@ impl TriggerSettings {
         if *max_backoff_ms > 0 && backoff_ms > max_backoff_ms {
             let detail = format!("backoff_ms: {backoff_ms} exceeds max_backoff_ms ({max_backoff_ms})");
             return Err(BAD_TRIGGER.because(detail));
-        }
-        // Gate: the settings of triggers.
-        if *self != TriggerSettings::default() && !cx.is_active(Format::V7) {
-            return Err(UPGRADE_PENDING.refuse("a trigger's group and retries need format 7: upgrade every node first"));
         }
         Ok(())
     }
@@ -193,7 +197,7 @@ pub async fn peek(cx: &Cx, topic: &str, consumer: &str) -> Result<Option<Deliver
 impl Delivery {
     /// Records that the attempt has succeeded, or has failed as `result` says. Returns lines for the consumer's log.
     pub async fn settle(&self, cx: &Cx, mut result: SettleRequest) -> Result<Vec<String>> {
-        let Delivery { event: ConsumeResponse { topic, id, gap, timestamp, .. }, group, attempt, .. } = self;
+        let Delivery { event: TopicEvent { topic, id, gap, timestamp, .. }, group, attempt, .. } = self;
         if let Some(error) = &mut result.error {
             error.truncate(error.floor_char_boundary(DETAIL_BYTES_MAX));
         }

@@ -3,7 +3,7 @@
 use super::groups::{GIVEN_MAX, LEASE};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::{Closed, Format, Request, Waited};
+use sdk::{Closed, Request, Waited};
 use std::collections::VecDeque;
 use std::time::Duration;
 use wire::{Source, endpoint::kind};
@@ -11,51 +11,22 @@ use wire::{Source, endpoint::kind};
 /// The maximum number of retries of a call while the topic has no leader.
 const RETRIES_MAX: u32 = 60;
 
-/// An item of one of the two versions of the stream.
-pub trait Item: Serialize + Send {
-    /// Whether the item includes its attempt number. Only a node that supports format 4 reports that number.
-    const HAS_ATTEMPT: bool;
-
-    fn new(event: ConsumeResponse, attempt: u32, group: &str) -> Self;
-}
-
-impl Item for ConsumeResponse {
-    const HAS_ATTEMPT: bool = false;
-
-    fn new(event: ConsumeResponse, _: u32, _: &str) -> Self {
-        event
-    }
-}
-
-impl Item for ConsumeV2Response {
-    const HAS_ATTEMPT: bool = true;
-
-    fn new(event: ConsumeResponse, attempt: u32, group: &str) -> Self {
-        let ConsumeResponse { topic, id, timestamp, message, key, gap } = event;
-        let request_id = super::protection::request_id(group, &id);
-        ConsumeV2Response { topic, id, timestamp, message, key, gap, attempt: attempt as i32, request_id }
-    }
-}
-
-pub async fn consume_v2(cx: Cx, req: ConsumeV2Request, out: Sink<ConsumeV2Response>) -> Result<()> {
-    let ConsumeV2Request { topic, group, offset, after, reset, manual_ack, ack_wait, prefetch } = req;
-    start(cx, ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait }, prefetch, out).await
-}
-
-pub async fn consume<T: Item>(cx: Cx, req: ConsumeRequest, out: Sink<T>) -> Result<()> {
-    start(cx, req, 0, out).await
-}
-
-async fn start<T: Item>(cx: Cx, req: ConsumeRequest, prefetch: i32, out: Sink<T>) -> Result<()> {
+pub async fn consume(cx: Cx, req: ConsumeRequest, out: Sink<ConsumeResponse>) -> Result<()> {
     match req.group.is_empty() {
         true if req.manual_ack => Err(NO_GROUP.because("manual_ack: only a group's events can be acknowledged")),
         true => follow(cx, req, out).await,
-        false => consume_in_group(cx, req, prefetch, out).await,
+        false => consume_in_group(cx, req, out).await,
     }
 }
 
+fn to_item(event: TopicEvent, attempt: u32, group: &str) -> ConsumeResponse {
+    let TopicEvent { topic, id, timestamp, message, key, gap } = event;
+    let request_id = super::protection::request_id(group, &id);
+    ConsumeResponse { topic, id, timestamp, message, key, gap, attempt: attempt as i32, request_id }
+}
+
 /// Streams every event from a position.
-async fn follow<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Result<()> {
+async fn follow(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResponse>) -> Result<()> {
     let ConsumeRequest { topic, offset, after, .. } = req;
     let start = cx.call(PlaceRequest { topic: topic.clone(), offset, after }).await.map_err(as_own)?;
     out.live();
@@ -65,7 +36,7 @@ async fn follow<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Resul
         let Ok(found) = out.unless_closed(next).await else { return Ok(()) };
         let AfterResponse { events, last } = found.map_err(as_own)?;
         for event in events {
-            if out.send(T::new(event, 1, "")).await.is_err() {
+            if out.send(to_item(event, 1, "")).await.is_err() {
                 return Ok(());
             }
         }
@@ -88,16 +59,14 @@ struct Member {
     done: Vec<u64>,
     /// How many stream items the client had received at the last check.
     seen: u64,
-    /// Whether events may be assigned to the consumer as they are published. These are called [offers](super::offers).
-    reads_offers: bool,
     /// The sequence number of the last offer that the consumer has read.
     offered: u64,
 }
 
 /// Streams one consumer's share of a group's events. The group advances when the client has received an event, not when
 /// the event is sent.
-async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, prefetch: i32, mut out: Sink<T>) -> Result<()> {
-    let ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
+async fn consume_in_group(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResponse>) -> Result<()> {
+    let ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait, prefetch } = req;
     let member = format!("{:032x}", u128::from_le_bytes(cx.node_context().random()));
     let join = JoinRequest { topic: topic.clone(), group: group.clone(), member: member.clone(), offset, after, reset };
     cx.call(join).await.map_err(as_own)?;
@@ -107,10 +76,8 @@ async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, prefetch: i32, m
         (true, Ok(0) | Err(_)) => 30,
         (true, Ok(secs)) => secs,
     };
-    let reads_offers = manual_ack && cx.is_active(Format::V4);
     let (held, done) = (VecDeque::new(), vec![]);
-    let mut member =
-        Member { cx, topic, group, member, ack_wait, prefetch, held, done, seen: 0, reads_offers, offered: 0 };
+    let mut member = Member { cx, topic, group, member, ack_wait, prefetch, held, done, seen: 0, offered: 0 };
     let ended = member.work(&mut out).await;
     member.record_taken(&mut out);
     let Member { cx, topic, group, member, done, .. } = member;
@@ -120,22 +87,27 @@ async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, prefetch: i32, m
 }
 
 impl Member {
+    /// Returns whether events may be assigned to the consumer as they are published, as [offers](super::offers).
+    fn reads_offers(&self) -> bool {
+        self.ack_wait > 0
+    }
+
     /// Delivers events until the client disconnects.
-    async fn work<T: Item>(&mut self, out: &mut Sink<T>) -> Result<()> {
+    async fn work(&mut self, out: &mut Sink<ConsumeResponse>) -> Result<()> {
         loop {
             self.record_taken(out);
-            let NextV2Response { next, attempts } = self.next::<T>(GIVEN_MAX - self.held.len()).await?;
-            let NextResponse { events, seqs, state, more, full } = next;
+            let want = GIVEN_MAX - self.held.len();
+            let NextResponse { events, seqs, state, more, full, attempts } = self.next(want).await?;
             self.held.extend(seqs);
             for (event, attempt) in events.into_iter().zip(attempts) {
-                if self.send_event(T::new(event, attempt, &self.group), out).await?.is_err() {
+                if self.send_event(to_item(event, attempt, &self.group), out).await?.is_err() {
                     return Ok(());
                 }
             }
             if more {
                 continue;
             }
-            if self.reads_offers && !full && self.held.len() < GIVEN_MAX {
+            if self.reads_offers() && !full && self.held.len() < GIVEN_MAX {
                 match self.send_offers(&state, out).await? {
                     Ok(()) => continue,
                     Err(Closed) => return Ok(()),
@@ -158,7 +130,11 @@ impl Member {
 
     /// Sends the events that are assigned to the consumer as they are published (offers), until the consumer has to
     /// call `Next` again.
-    async fn send_offers<T: Item>(&mut self, state: &StateResponse, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
+    async fn send_offers(
+        &mut self,
+        state: &StateResponse,
+        out: &mut Sink<ConsumeResponse>,
+    ) -> Result<Result<(), Closed>> {
         let (node, nothing) = (self.cx.node_context().clone(), OfferResponse::default());
         let mut call_at = node.now().plus(LEASE / 3);
         while self.held.len() < GIVEN_MAX && node.now() < call_at {
@@ -184,20 +160,14 @@ impl Member {
             self.offered = seq;
             // The next call to `Next` confirms that the offer arrived, so make it before the event's deadline.
             call_at = call_at.min(node.now().plus(Duration::from_secs(self.ack_wait.into()) / 2));
-            if self.send_event(T::new(event, 1, &self.group), out).await?.is_err() {
+            if self.send_event(to_item(event, 1, &self.group), out).await?.is_err() {
                 return Ok(Err(Closed));
             }
         }
         Ok(Ok(()))
     }
 
-    /// Returns the prefetch limit, or 0 until format 5 is active. Before then, the topic's leader may be a node of
-    /// release 0.1.1, which does not support the limit.
-    fn prefetch(&self) -> i32 {
-        if self.cx.is_active(Format::V5) { self.prefetch } else { 0 }
-    }
-
-    async fn next<T: Item>(&mut self, want: usize) -> Result<NextV2Response> {
+    async fn next(&mut self, want: usize) -> Result<NextResponse> {
         let next = NextRequest {
             topic: self.topic.clone(),
             group: self.group.clone(),
@@ -206,29 +176,24 @@ impl Member {
             held: self.held.iter().copied().collect(),
             want: want as u32,
             ack_wait: self.ack_wait,
+            reads_offers: self.reads_offers(),
+            prefetch: self.prefetch,
         };
-        let answer = if T::HAS_ATTEMPT || self.reads_offers {
-            let request = NextV2Request {
-                topic: self.topic.clone(),
-                next,
-                reads_offers: self.reads_offers,
-                prefetch: self.prefetch(),
-            };
-            call_with_retries(&self.cx, request).await?
-        } else {
-            let next = call_with_retries(&self.cx, next).await?;
-            NextV2Response { attempts: vec![0; next.events.len()], next }
-        };
+        let answer = call_with_retries(&self.cx, next).await?;
         self.done.clear();
         Ok(answer)
     }
 
     /// Sends an event, and keeps renewing the lease while it waits for the client.
-    async fn send_event<T: Item>(&mut self, event: T, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
+    async fn send_event(
+        &mut self,
+        event: ConsumeResponse,
+        out: &mut Sink<ConsumeResponse>,
+    ) -> Result<Result<(), Closed>> {
         let lease = async {
             loop {
                 self.cx.sleep(LEASE / 3).await;
-                if let Err(error) = self.next::<T>(0).await {
+                if let Err(error) = self.next(0).await {
                     return error;
                 }
             }
@@ -237,7 +202,7 @@ impl Member {
     }
 
     /// Records the events that the client has received since the last check.
-    fn record_taken<T: Item>(&mut self, out: &mut Sink<T>) {
+    fn record_taken(&mut self, out: &mut Sink<ConsumeResponse>) {
         let taken = out.taken();
         let new = (taken - self.seen) as usize;
         self.seen = taken;
@@ -252,7 +217,7 @@ impl Member {
             self.cx.sleep(time).await;
             return Ok(());
         }
-        if full && self.prefetch() > 0 {
+        if full && self.prefetch > 0 {
             let holding =
                 HoldingRequest { topic: self.topic.clone(), group: self.group.clone(), member: self.member.clone() };
             let seen = HoldingResponse { events: self.prefetch };

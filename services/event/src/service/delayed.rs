@@ -1,4 +1,4 @@
-//! Delayed publishing. An event waits outside the log until it is due, and is then appended under the id that its
+//! Publishing, now or later. A delayed event waits outside the log until it is due, and is then appended under the id that its
 //! publisher was given. One timer for each topic fires when the earliest event is due.
 
 use super::delays::{DELAYED, DELAYS, Delays};
@@ -13,14 +13,14 @@ use std::time::Duration;
 /// The most events that one command appends. The timer fires again at once if more are due.
 const APPENDED_MAX: usize = 256;
 
-pub fn publish(tx: &mut Tx, req: PublishV2Request) -> Result<PublishResponse> {
-    let PublishV2Request { topic, message, key, delay_ms, at } = req;
-    let batch = PublishBatchV2Request { topic, events: vec![News { message, key }], delay_ms, at };
+pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
+    let PublishRequest { topic, message, key, delay_ms, at } = req;
+    let batch = PublishBatchRequest { topic, events: vec![News { message, key }], delay_ms, at };
     Ok(PublishResponse { id: publish_batch(tx, batch)?.ids.concat() })
 }
 
-pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishBatchResponse> {
-    let PublishBatchV2Request { topic, events, delay_ms, at } = req;
+pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
+    let PublishBatchRequest { topic, events, delay_ms, at } = req;
     let after = |ms: i64| tx.now().plus(Duration::from_millis(ms.unsigned_abs()));
     let due = match at {
         Some(_) if delay_ms != 0 => return Err(BAD_DELAY.because("delay_ms and at: give only one of them")),
@@ -31,7 +31,7 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
         None => after(delay_ms),
     };
     if due <= tx.now() {
-        return publish::publish_batch(tx, PublishBatchRequest { topic, events });
+        return Ok(PublishBatchResponse { ids: publish::append(tx, events.into_iter().map(|news| (None, news)))? });
     }
     log::create(tx)?;
     let mut delays = tx.get_or_default(&DELAYS)?;

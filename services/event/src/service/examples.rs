@@ -33,6 +33,8 @@ fn topics(service: Service) -> Service {
                 id: id(),
                 timestamp: Time(1),
                 message: signup(),
+                attempt: 1,
+                request_id: super::protection::request_id(&group(), &id()),
                 ..Default::default()
             }],
         )
@@ -43,20 +45,30 @@ fn topics(service: Service) -> Service {
         )
         .example(
             "Reject an event that is already acknowledged",
-            NackRequest { topic: topic(), group: group(), ids: vec![id()] },
+            NackRequest { topic: topic(), group: group(), ids: vec![id()], ..Default::default() },
             NackResponse { events: 0 },
         )
         .example(
             "Publish two events of the same user",
-            PublishBatchRequest { topic: topic(), events: vec![news("login"), news("logout")] },
+            PublishBatchRequest { topic: topic(), events: vec![news("login"), news("logout")], ..Default::default() },
             PublishBatchResponse {
                 ids: vec!["00000000-0000-7000-b25d-fcd6297513af".into(), "00000000-0000-7000-8366-b4b5324c5930".into()],
             },
         )
         .example(
             "Show the progress of the groups",
-            GroupsRequest { topic: topic() },
-            GroupsResponse { groups: vec![Group { name: group(), lag: 2, ..Default::default() }] },
+            GroupsRequest { topic: topic(), ..Default::default() },
+            GroupsResponse {
+                groups: vec![GroupState {
+                    name: group(),
+                    lag: 2,
+                    max_attempts: 5,
+                    backoff_ms: 1000,
+                    max_backoff_ms: 3_600_000,
+                    ..Default::default()
+                }],
+                delayed: 0,
+            },
         )
         .example(
             "List the topics",
@@ -91,17 +103,17 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "Publish a job",
-            PublishV2Request { topic: topic(), message: job(), ..Default::default() },
+            PublishRequest { topic: topic(), message: job(), ..Default::default() },
             PublishResponse { id: first() },
         )
         .example(
             "Publish a job in an hour",
-            PublishV2Request { topic: topic(), message: job(), delay_ms: 3_600_000, ..Default::default() },
+            PublishRequest { topic: topic(), message: job(), delay_ms: 3_600_000, ..Default::default() },
             PublishResponse { id: later() },
         )
         .example(
             "Publish a batch in a day",
-            PublishBatchV2Request {
+            PublishBatchRequest {
                 topic: topic(),
                 events: vec![News { message: job(), key: String::new() }],
                 delay_ms: 86_400_000,
@@ -111,7 +123,7 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "Try a job again in a minute, if a consumer holds it",
-            NackV2Request {
+            NackRequest {
                 topic: topic(),
                 group: group(),
                 ids: vec![first()],
@@ -123,8 +135,8 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "Show the lag and the dead letters of the groups",
-            GroupsV2Request::default().topic(topic()),
-            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2 },
+            GroupsRequest::default().topic(topic()),
+            GroupsResponse { groups: vec![GroupState { lag: 1, ..state }], delayed: 2 },
         )
         .example(
             "List the dead letters of a topic",
@@ -143,7 +155,7 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "List the topics, including those without events",
-            TopicsV2Request { include_empty: true, ..Default::default() },
+            TopicsRequest { include_empty: true, ..Default::default() },
             TopicsResponse {
                 topics: vec![
                     Topic { name: topic(), events: 1, bytes: 120, last: Time(1) },
@@ -159,8 +171,8 @@ fn work_queue(service: Service) -> Service {
         )
         .stream_example(
             "Take jobs, each with the number of its attempt",
-            ConsumeV2Request { topic: topic(), group: group(), manual_ack: true, ..Default::default() },
-            vec![ConsumeV2Response {
+            ConsumeRequest { topic: topic(), group: group(), manual_ack: true, ..Default::default() },
+            vec![ConsumeResponse {
                 topic: topic(),
                 id: first(),
                 timestamp: Time(1),

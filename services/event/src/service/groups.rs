@@ -105,7 +105,7 @@ pub struct GroupTx<'t, 'a> {
     pub progress: Progress,
     pub log: Log,
     /// The group's retry policy, webhook and failure counts. They have their default values, and no stored row, until
-    /// the group is configured or an attempt fails in format 4.
+    /// the group is configured or an attempt fails.
     pub queue: Queue,
     /// The stored value of `progress`.
     stored: Option<Progress>,

@@ -1,8 +1,7 @@
 //! Finds the events that a trigger can handle while others wait for a retry, however many those are.
 //!
 //! The open events of a trigger that have the same key form a *line*, oldest first. A free event is *ready* if it is the
-//! first of its line, or has no key. All triggers keep these indexes, because a deploy can change the edition. The
-//! tables exist since format 7.
+//! first of its line, or has no key.
 
 use super::names;
 use sdk::prelude::*;

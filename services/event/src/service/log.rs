@@ -182,10 +182,10 @@ pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
 }
 
 /// Returns an event as a consumer gets it.
-pub fn to_response(rows: &impl Read, topic: &str, event: Event, gap: bool) -> Result<ConsumeResponse> {
+pub fn to_response(rows: &impl Read, topic: &str, event: Event, gap: bool) -> Result<TopicEvent> {
     let Event { id, at, key, message, .. } = event.public();
     let message = upgrades::current(rows, at, message)?;
-    Ok(ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap })
+    Ok(TopicEvent { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap })
 }
 
 pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
@@ -198,13 +198,9 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     Ok(ReadResponse { events: found.into_iter().map(ev).collect() })
 }
 
-/// Lists the topics that have events.
+/// Lists the topics that have events, or all of them.
 pub fn topics() -> Listing<TopicsRequest, Log> {
-    Listing::of(&TOPIC, |name, log, _| Some(to_topic(name, log)).filter(|topic| topic.events > 0))
-}
-
-pub fn topics_v2() -> Listing<TopicsV2Request, Log> {
-    Listing::of(&TOPIC, |name, log, req: &TopicsV2Request| {
+    Listing::of(&TOPIC, |name, log, req: &TopicsRequest| {
         Some(to_topic(name, log)).filter(|topic| topic.events > 0 || req.include_empty)
     })
 }

@@ -5,13 +5,12 @@
 //! Their positions therefore jump at least to the [history number](Read::history), which is the time of the restore, while
 //! their sequence numbers stay consecutive.
 
-use sdk::Format;
 use sdk::prelude::*;
 
 /// The jumps in the topic's positions. The row exists only after a restore, a recovery or an import.
 pub static JUMPS: Row<Jumps> = Row::new("position_jumps");
 /// The next position of a deleted topic, for as long as it is ahead of the time from which a new topic starts. That
-/// happens after a restore with a clock that was behind. The row exists since format 6.
+/// happens after a restore with a clock that was behind.
 pub static FLOOR: Row<u64> = Row::new("position_floor").expiring();
 
 /// The sequence number and the position of the first event after each jump, oldest first.
@@ -41,7 +40,7 @@ impl Jumps {
 /// in a restore. Returns whether it is the first event since then.
 pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<bool> {
     let history = u64::try_from(tx.history()?).unwrap_or(0);
-    if history <= next || !tx.is_active(Format::V5) {
+    if history <= next {
         return Ok(false);
     }
     let mut jumps = tx.get_or_default(&JUMPS)?;
@@ -57,7 +56,7 @@ pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<bool> {
 pub fn delete_topic(tx: &mut Tx, next: u64, delete: fn(&mut Tx) -> Result<()>) -> Result<()> {
     let floor = tx.get(&JUMPS)?.map_or(0, |jumps| jumps.position(next)).max(tx.get_or_default(&FLOOR)?);
     delete(tx)?;
-    if floor > micros(tx) && tx.is_active(Format::V6) {
+    if floor > micros(tx) {
         tx.put_until(&FLOOR, &floor, Time((floor as i64).saturating_mul(1000)))?;
     }
     Ok(())

@@ -1,7 +1,7 @@
 //! Keeps the request ids of a failed event for as long as it can be delivered again, so that no write is repeated.
 //!
 //! A failure gives the event a row and a place in the topic's queue, from which one job [extends](sdk::retain) the ids
-//! in batches. An event that succeeds at once has neither. The tables exist since format 7.
+//! in batches. An event that succeeds at once has neither.
 
 use super::groups::{GroupTx, Open};
 use super::retry::read_event;
@@ -9,7 +9,7 @@ use super::{names, upgrades};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::retain::RetainRequest;
-use sdk::{Format, JobState, Retry, hex};
+use sdk::{JobState, Retry, hex};
 use service_support_common::numbered::show_id;
 use sha2::{Digest, Sha256};
 use std::time::Duration;
@@ -74,7 +74,7 @@ fn starts_runs(group: &str) -> bool {
 impl GroupTx<'_, '_> {
     /// Protects the writes of an attempt that has ended without success. `origin` is the group that first had the event.
     pub fn protect(&mut self, open: &Open, origin: &str) -> Result<()> {
-        if !is_available(self.tx) || self.queue.webhook.is_some() || starts_runs(&self.group) {
+        if self.queue.webhook.is_some() || starts_runs(&self.group) {
             return Ok(());
         }
         let mut protection = self.take_protection(open.seq)?.unwrap_or_default();
@@ -115,12 +115,6 @@ impl GroupTx<'_, '_> {
         let Some(protection) = self.tx.get_at(&PROTECTIONS, &key)? else { return Ok(None) };
         remove(self.tx, &key, &protection).map(|()| Some(protection))
     }
-}
-
-/// Returns whether every node knows the rows of protections, and the replies that mention them.
-pub fn is_available(rows: &impl Read) -> bool {
-    // Gate: the protection of failed events' writes.
-    rows.is_active(Format::V7)
 }
 
 /// Returns whether the replay of a dead letter may repeat the writes of its attempts.

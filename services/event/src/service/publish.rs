@@ -10,15 +10,6 @@ use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
 use sha2::{Digest, Sha256};
 
-pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
-    let ids = append(tx, [(None, News { message: req.message, key: req.key })])?;
-    Ok(PublishResponse { id: ids.concat() })
-}
-
-pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
-    Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
-}
-
 pub fn publish_changes(tx: &mut Tx, req: changes::PublishChangesRequest) -> Result<LeaveResponse> {
     let news = req.changes.into_iter().map(|message| {
         // Every reader of the topic sees the key, and a record's id may be private.

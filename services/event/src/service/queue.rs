@@ -76,12 +76,6 @@ impl GroupTx<'_, '_> {
 }
 
 pub fn groups(view: &View, req: GroupsRequest) -> Result<GroupsResponse> {
-    let released = |GroupState { name, consumers, lag, given, .. }| Group { name, consumers, lag, given };
-    let groups = groups_v2(view, GroupsV2Request { topic: req.topic, triggers: false })?.groups;
-    Ok(GroupsResponse { groups: groups.into_iter().map(released).collect() })
-}
-
-pub fn groups_v2(view: &View, req: GroupsV2Request) -> Result<GroupsV2Response> {
     let log = view.get_or_default(&TOPIC)?;
     let mut found = view.scan(&GROUPS).take(1000)?;
     found.retain(|(name, _)| !names::is_trigger(name));
@@ -89,7 +83,7 @@ pub fn groups_v2(view: &View, req: GroupsV2Request) -> Result<GroupsV2Response> 
         found.extend(view.scan(&GROUPS).from(&names::of_trigger("")).take(1000)?);
     }
     let groups = found.iter().map(|(name, progress)| describe(view, name, &log, progress)).collect::<Result<_>>()?;
-    Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64 })
+    Ok(GroupsResponse { groups, delayed: view.get_or_default(&DELAYS)?.events as i64 })
 }
 
 fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Result<GroupState> {

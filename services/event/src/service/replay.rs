@@ -13,8 +13,7 @@ pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCo
     let seqs = select(tx, &group, &req.ids, req.all)?;
     let mut lapsed = BTreeMap::new();
     for seq in &seqs {
-        if protection::is_available(tx)
-            && let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
+        if let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
             && protection::has_lapsed(tx, &group, &dead.open, dead.failed_at)?
         {
             lapsed.insert(*seq, dead.open.id);

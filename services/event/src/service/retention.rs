@@ -1,4 +1,4 @@
-//! Deletes expired events, idle groups and whole topics.
+//! Deletes expired events and whole topics.
 
 use super::groups::{GROUPS, GroupTx};
 use super::log::{
@@ -6,22 +6,17 @@ use super::log::{
 };
 use super::positions::{JUMPS, delete_topic};
 use super::retry::COPIES;
-use super::settings::{QUEUES, Queue};
+use super::settings::QUEUES;
 use super::triggers::{TRIGGERS, members};
 use super::unhandled::{self, Budget, EXAMINED};
 use super::upgrades;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// The groups that a consumer has left recently. A worker that connects now and then would otherwise
-/// lose its position in a quiet week, and skip the events that are published before it returns. Since format 7,
-/// every group keeps its position, and these ones also get dead letters for the events that expire.
+/// The groups that a consumer has left recently. They get dead letters for the events that expire.
 pub static RECENT_GROUPS: Table<String, ()> = Table::new("recent_groups").expiring_with_grace();
-/// It is longer than events are kept, so a consumer that stays away for this long can miss events anyway.
-const GROUP_KEPT_FOR: Duration = Duration::from_secs(14 * 86_400);
-/// It takes the place of that time since format 7, and outlasts an event together with its dead letter.
+/// It outlasts an event together with its dead letter.
 const GROUP_PROTECTED_FOR: Duration = Duration::from_secs(38 * 86_400);
 
 /// A group whose events must not expire unnoticed.
@@ -31,11 +26,6 @@ struct Protected {
     end: u64,
     /// The size limit of their dead letters.
     bytes_max: u64,
-}
-
-fn keeps_groups(tx: &Tx) -> bool {
-    // Gate: groups that outlast the retention of events.
-    tx.is_active(Format::V7)
 }
 
 /// Runs when the oldest event has passed the retention period, or the topic is too large.
@@ -55,7 +45,7 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     match oldest {
         Some(oldest) => trim_at(tx, oldest.at)?,
         // An empty topic is deleted unless a group remains.
-        None if tx.timer(DELAYED_TIMER)?.is_none() && drop_idle(tx)? => {
+        None if tx.timer(DELAYED_TIMER)?.is_none() && tx.scan(&GROUPS).first()?.is_none() => {
             delete_topic(tx, log.next, |tx| tx.delete(&JUMPS).and_then(|()| tx.delete(&TOPIC)))?;
             return Ok(LeaveResponse {});
         }
@@ -100,9 +90,6 @@ fn protected_groups(tx: &Tx) -> Result<Vec<Protected>> {
         groups.push(Protected { group, end: trigger.wanted_before(), bytes_max });
     }
     groups.retain(|protected| protected.end > 0);
-    if !keeps_groups(tx) {
-        return Ok(groups);
-    }
     let mut others = vec![];
     for (group, progress) in tx.scan(&GROUPS).before(&super::names::of_trigger("")).take(usize::MAX)? {
         if tx.get_at(&QUEUES, &group)?.is_some_and(|queue| queue.policy.is_some() || queue.webhook.is_some()) {
@@ -147,33 +134,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-/// Keeps a group's position for a while after one of its consumers has left.
+/// Protects a group's events for a while after one of its consumers has left.
 pub fn keep_group(tx: &mut Tx, group: &str) -> Result<()> {
-    if !tx.is_active(Format::V6) {
-        return Ok(());
-    }
-    let kept_for = if keeps_groups(tx) { GROUP_PROTECTED_FOR } else { GROUP_KEPT_FOR };
-    tx.put_at_until(&RECENT_GROUPS, &group.to_string(), &(), tx.now().plus(kept_for))
-}
-
-/// Before format 7, deletes the groups that have no recent consumers, unfinished events, dead letters or settings.
-/// Returns `true` if no group remains.
-fn drop_idle(tx: &mut Tx) -> Result<bool> {
-    if keeps_groups(tx) {
-        return Ok(tx.scan(&GROUPS).first()?.is_none());
-    }
-    let mut others = false;
-    for (name, progress) in tx.scan(&GROUPS).take(usize::MAX)? {
-        let queue = tx.get_at(&QUEUES, &name)?;
-        let is_read = progress.members > 0 || tx.get_at(&RECENT_GROUPS, &name)?.is_some();
-        if is_read || progress.free + progress.given > 0 || queue.as_ref().is_some_and(Queue::is_in_use) {
-            others = true;
-            continue;
-        }
-        tx.delete_at(&GROUPS, &name)?;
-        if queue.is_some() {
-            tx.delete_at(&QUEUES, &name)?;
-        }
-    }
-    Ok(!others)
+    tx.put_at_until(&RECENT_GROUPS, &group.to_string(), &(), tx.now().plus(GROUP_PROTECTED_FOR))
 }

@@ -8,10 +8,8 @@
 
 use super::groups::{GroupTx, NOBODY, Open, WAITING, Waiting};
 use super::log::{EVENTS, Event};
-use super::settings::Queue;
 use super::{lines, names};
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
@@ -24,9 +22,9 @@ const COPY_KEPT: Duration = Duration::from_secs(COPY_NEEDED.as_secs() + DAY_SECS
 /// The copies of events that have failed, by group and sequence number.
 pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().expiring_with_grace();
 
-/// The group that first received an event, if the event was replayed to another trigger. It exists since format 7.
+/// The group that first received an event, if the event was replayed to another trigger.
 pub static ORIGINS: Table<(String, u64), String> = Table::new("origins");
-/// The last error of each event that a trigger has not finished. It exists since format 7.
+/// The last error of each event that a trigger has not finished.
 pub static LAST_ERRORS: Table<(String, u64), String> = Table::new("last_errors");
 
 /// How long a dead letter is kept.
@@ -54,11 +52,6 @@ impl GroupTx<'_, '_> {
     /// Counts a failed attempt of an event that `member` holds, and schedules the next one or gives up.
     pub fn failed(&mut self, member: &str, mut open: Open, failure: Failure) -> Result<()> {
         open.tries += 1;
-        // A new leader may not know yet that format 4 is active. Only format 4 writes `queue`, so a value other than
-        // the default proves that the format is active.
-        if !self.tx.is_active(Format::V4) && self.queue == Queue::default() {
-            return self.failed_in_format_3(member, open);
-        }
         self.keep_copy(open.seq)?;
         let origin = origin_of(self.tx, &self.group, open.seq)?;
         self.protect(&open, &origin)?;
@@ -78,15 +71,6 @@ impl GroupTx<'_, '_> {
             Some(delay) => self.wait(member, open, delay),
             None => self.give_up(member, open, &failure),
         }
-    }
-
-    /// Format 3 has no back-off, and its only record of a dead letter is the event in `TOPIC.dead`.
-    fn failed_in_format_3(&mut self, member: &str, open: Open) -> Result<()> {
-        if open.tries < TRIES_MAX || dead_topic_of(&self.topic).is_none() {
-            return self.free(member, open);
-        }
-        self.release(member, &open)?;
-        self.tx.get_at(&EVENTS, &open.seq)?.map_or(Ok(()), |event| self.publish_as_dead(event))
     }
 
     fn wait(&mut self, member: &str, open: Open, delay: Duration) -> Result<()> {

@@ -5,7 +5,7 @@ use crate::trigger::SubscribeRequest;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// Each group's retry policy, webhook and failure counts. Format 4 added this table beside `GROUPS`.
+/// Each group's retry policy, webhook and failure counts.
 pub static QUEUES: Table<String, Queue> = Table::new("queues");
 
 /// With the default back-off of a trigger, this many attempts take a little more than a day.
@@ -28,14 +28,11 @@ impl Default for Policy {
 impl Policy {
     /// Completes the settings of a trigger. A workflow fails only on an event that can start no run, so by default it
     /// does not try again.
-    pub fn of_trigger(SubscribeRequest { consumer, settings, outlasts_outages, .. }: &SubscribeRequest) -> Policy {
+    pub fn of_trigger(member: &SubscribeRequest) -> Policy {
+        let settings = &member.settings;
         let or = |value: i32, default: u32| if value == 0 { default } else { value.unsigned_abs() };
         let usual = Policy::default();
-        let attempts = match outlasts_outages {
-            _ if consumer.starts_with(WORKFLOW_WATCHER) => 1,
-            true => ATTEMPTS_IN_A_DAY,
-            false => usual.max_attempts,
-        };
+        let attempts = if member.outlasts_outages() { ATTEMPTS_IN_A_DAY } else { 1 };
         let backoff_ms = or(settings.backoff_ms, usual.backoff_ms);
         let max_backoff_ms = or(settings.max_backoff_ms, usual.max_backoff_ms.max(backoff_ms));
         Policy { max_attempts: or(settings.max_attempts, attempts), backoff_ms, max_backoff_ms }
@@ -71,11 +68,4 @@ pub struct Queue {
     pub waiting: u64,
     /// The number of the group's rows in [`DEAD`].
     pub dead: u64,
-}
-
-impl Queue {
-    /// Returns whether the group must outlive the events of its topic.
-    pub fn is_in_use(&self) -> bool {
-        self.policy.is_some() || self.webhook.is_some() || self.waiting + self.dead > 0
-    }
 }

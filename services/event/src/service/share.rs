@@ -36,14 +36,10 @@ pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
     work.end()
 }
 
-pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
-    Ok(next_v2(tx, NextV2Request::default().topic(req.topic.clone()).next(req))?.next)
-}
-
 /// Records the events that the consumer reports as received, releases those that never reached it, and assigns it more.
-pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
-    let NextRequest { topic, group, member, done, held, want, ack_wait } = req.next;
-    match (req.reads_offers, want) {
+pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
+    let NextRequest { topic, group, member, done, held, want, ack_wait, reads_offers, prefetch } = req;
+    match (reads_offers, want) {
         (false, _) => {}
         (true, 0) => offers::unregister(tx, &group, &member).map(drop)?,
         (true, _) => offers::register(tx, &group, &member, ack_wait)?,
@@ -63,18 +59,17 @@ pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
             (false, _) => work.free(&member, open)?,
         }
     }
-    let capacity = if req.prefetch > 0 { req.prefetch as usize } else { GIVEN_MAX };
+    let capacity = if prefetch > 0 { prefetch as usize } else { GIVEN_MAX };
     let want = (want as usize).min(capacity.saturating_sub(waiting));
     let given = work.deliver(&member, ack_wait, want)?;
     let (more, full) = (given.is_full() && given.events.len() < want, waiting + given.events.len() >= capacity);
     let state = work.end()?;
-    if full && req.prefetch > 0 {
+    if full && prefetch > 0 {
         // The consumer now waits for its number of unfinished events to drop. Stop assigning it events as they are
         // published, or the number could drop and rise again before the consumer notices.
         offers::unregister(tx, &group, &member)?;
     }
-    let next = NextResponse { events: given.events, seqs: given.seqs, state, more, full };
-    Ok(NextV2Response::default().next(next).attempts(given.attempts))
+    Ok(NextResponse { events: given.events, seqs: given.seqs, state, more, full, attempts: given.attempts })
 }
 
 /// The events for a consumer in one reply.
@@ -82,7 +77,7 @@ pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
 pub struct Delivery {
     want: usize,
     bytes: usize,
-    pub events: Vec<ConsumeResponse>,
+    pub events: Vec<TopicEvent>,
     pub seqs: Vec<u64>,
     pub attempts: Vec<u32>,
 }
@@ -92,7 +87,7 @@ impl Delivery {
         self.events.len() >= self.want || self.bytes >= REPLY_BYTES / 2
     }
 
-    fn add(&mut self, open: &Open, event: ConsumeResponse) {
+    fn add(&mut self, open: &Open, event: TopicEvent) {
         self.bytes += serde_json::to_string(&event.message.0).map_or(0, |text| text.len());
         self.events.push(event);
         self.seqs.push(open.seq);
@@ -240,10 +235,6 @@ pub fn ack(tx: &mut Tx, req: AckRequest) -> Result<AckResponse> {
 }
 
 pub fn nack(tx: &mut Tx, req: NackRequest) -> Result<NackResponse> {
-    nack_v2(tx, req.into())
-}
-
-pub fn nack_v2(tx: &mut Tx, req: NackV2Request) -> Result<NackResponse> {
     let next = match (req.give_up, req.delay_ms) {
         (true, Some(_)) => return Err(BAD_DELAY.because("delay_ms and give_up: give only one of them")),
         (true, None) => NextAttempt::Never,

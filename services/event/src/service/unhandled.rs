@@ -1,7 +1,7 @@
 //! Dead letters for events that a group has not finished trying: they are about to expire, or their trigger was removed.
 //!
 //! They get no message in `TOPIC.dead`. A whole topic can expire at once, so their size is limited. The events beyond
-//! the limit are *lost*, and are only counted. The tables exist since format 7.
+//! the limit are *lost*, and are only counted.
 
 use super::groups::{FREE, GroupTx, HELD, Open};
 use super::log::{EVENT_BYTES, EVENTS, Event, KEPT_FOR, TRIMMED_EVERY, event_bytes};

@@ -12,7 +12,7 @@ use crate::trigger::EarlierForm;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
 
-/// The upgrades, by their table and a running number. They are written since format 7.
+/// The upgrades, by their table and a running number.
 pub static UPGRADES: Table<(String, u64), Upgrade> = Table::new("upgrades").large();
 
 /// An event gets at most this many upgrades, and one command deletes as many.

@@ -3,7 +3,6 @@
 use super::log::TOPIC;
 use super::positions::JUMPS;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
@@ -59,7 +58,7 @@ pub fn watcher_of(consumer: &str) -> String {
 pub fn wake_or_register(tx: &mut Tx, watcher: String, has_events: bool) -> Result<()> {
     let mut watchers = tx.get_or_default(&WATCHERS)?;
     if has_events {
-        if watchers.is_empty() && tx.is_active(Format::V6) {
+        if watchers.is_empty() {
             remember_triggers(tx)?;
         }
         wake(tx, watcher)?;
@@ -79,11 +78,8 @@ pub fn unregister(tx: &mut Tx, watcher: &str) -> Result<()> {
 /// Wakes the functions that watch this topic, and clears the list of watchers. Returns whether the topic has had any
 /// lately, because a trigger that is busy is not on the list.
 pub fn wake_all(tx: &mut Tx) -> Result<bool> {
-    let watchers = if tx.is_active(Format::V4) { tx.get(&WATCHERS)? } else { None };
-    let Some(watchers) = watchers else { return Ok(false) };
-    if !tx.is_active(Format::V6) {
-        tx.delete(&WATCHERS)?;
-    } else if !watchers.is_empty() {
+    let Some(watchers) = tx.get(&WATCHERS)? else { return Ok(false) };
+    if !watchers.is_empty() {
         remember_triggers(tx)?;
     }
     watchers.into_iter().try_for_each(|name| wake(tx, name)).map(|()| true)

@@ -114,6 +114,9 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     if req.path.is_empty() && req.project.is_empty() {
         return Err(MISSING_BOTH.because("missing path and project"));
     }
+    if req.path.is_empty() {
+        return Err(MISSING_PATH.because("path: is required. Use / to delete the whole project"));
+    }
     let Folder { name, first, end } = folder(&req.project, &req.path)?;
     match name {
         Some(path) if !req.upload.is_empty() => tx.drop_uploads_of(&CONTENT, &path, Some(&req.upload))?,

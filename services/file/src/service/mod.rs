@@ -37,7 +37,7 @@ pub fn service() -> Service {
             .refuses::<ReadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, NOT_FOUND, TOO_LARGE])
             .refuses::<ListRequest>(&[BAD_PATH, BAD_PROJECT])
             .refuses::<SaveRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, CHANGED, TOO_LARGE, BAD_CONTENT])
-            .refuses::<DeleteRequest>(&[MISSING_BOTH, BAD_PATH, BAD_PROJECT, CHANGED])
+            .refuses::<DeleteRequest>(&[MISSING_BOTH, MISSING_PATH, BAD_PATH, BAD_PROJECT, CHANGED])
             .refuses::<UploadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, WRONG_PLACE, CHANGED, TOO_LARGE])
             .refuses::<DownloadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, NOT_FOUND, CHANGED]),
     )

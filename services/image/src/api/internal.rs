@@ -102,18 +102,6 @@ pub struct Piece {
     pub details: Details,
 }
 
-/// List pictures without their URLs.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct AllRequest {
-    /// The most pictures to return. 0 means 100.
-    #[schemars(transform = LIMIT.on())]
-    pub limit: i64,
-    /// The cursor from the previous page. Leave it empty for the first page.
-    #[schemars(transform = CURSOR.on())]
-    pub cursor: String,
-}
-
 api_types! {
     /// List the pictures whose names start with a prefix, without their URLs.
     pub struct BelowRequest {

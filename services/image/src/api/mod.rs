@@ -8,7 +8,7 @@ use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use service_support_picture::BYTES_MAX;
 use wire::limits::Bound;
-use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
 
 pub use internal::*;
 pub use rules::*;
@@ -17,7 +17,6 @@ pub use service_support_picture::{BAD_DATA_URL, BAD_FORMAT, TOO_LARGE, UNRECOGNI
 endpoints! { image [BuiltIn, HasFileRules]:
     [Grantable, RevealsCredentials, FetchesUrl("url"), Overwrites]
     body(BODY_BYTES_MAX) Handler Upload(UploadRequest) -> UploadResponse;
-    extends(UploadRequest) body(BODY_BYTES_MAX) Handler UploadV2(UploadV2Request) -> UploadResponse;
     [Grantable, RevealsCredentials, FetchesUrl("url")]
     body(BODY_BYTES_MAX) Handler Resize(ResizeRequest) -> ResizeResponse;
     [Grantable, RevealsCredentials, FetchesUrl("url")]
@@ -26,20 +25,18 @@ endpoints! { image [BuiltIn, HasFileRules]:
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| name_in(&r.url), "the name in url");
     [Grantable, FetchesUrl("url")] reads body(BODY_BYTES_MAX) Handler Detect(DetectRequest) -> DetectResponse;
     [Grantable, RevealsCredentials] reads Handler List(ListRequest) -> ListResponse;
-    extends(ListRequest) reads Handler ListV2(ListV2Request) -> ListResponse;
     [Grantable, RevealsCredentials] Handler Link(LinkRequest) -> LinkResponse;
     [ChangesDefinitions, Overwrites]
-    since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
     [Grantable]
-    since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
+    Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
     internal reads Handler Serve(ServeRequest) -> Served;
     internal reads Handler ServeSigned(ServeSignedRequest) -> Served;
     internal reads Handler ServeLink(ServeLinkRequest) -> Served;
     internal Command Draw(DrawRequest) -> Drawn, key new;
     internal Command Put(PutRequest) -> Drawn, key name;
     internal Query Piece(PieceRequest) -> Piece, key name;
-    internal Gather All(AllRequest) -> ListResponse, page(images: Image, 100..1000);
-    internal since(Format::V4) Gather Below(BelowRequest) -> BelowResponse, page(images: Image, 100..1000);
+    internal Gather Below(BelowRequest) -> BelowResponse, page(images: Image, 100..1000);
     internal frees Command Sweep(SweepRequest) -> DeleteResponse, key name;
 }
 
@@ -98,36 +95,9 @@ pub(crate) fn name_in(url: &str) -> String {
     percent_encoding::percent_decode_str(last).decode_utf8_lossy().into()
 }
 
-/// Store a picture unchanged, including its metadata, and get its URL.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct UploadRequest {
-    /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
-    #[schemars(transform = FILE.on())]
-    pub file: Bytes,
-    /// The picture as a data URL or bare base64. It is used if `file` is empty.
-    #[schemars(transform = BASE64.on())]
-    pub base64: String,
-    /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
-    #[schemars(transform = URL.on())]
-    pub url: String,
-    /// A file name without slashes, backslashes or control characters. A picture with the same name is replaced. If it
-    /// is empty, a name is generated.
-    #[schemars(transform = NEW_NAME.on())]
-    pub name: String,
-    /// If true, only a signed link from `Link` shows the picture.
-    pub private: bool,
-    /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. A variant
-    /// that is not cached yet uses your share of the CPU.
-    pub variants: bool,
-    /// The number of seconds until the picture is deleted. With 0 it is never deleted.
-    #[schemars(transform = TTL.on())]
-    pub ttl: i64,
-}
-
 api_types! {
     /// Store a picture and get its address.
-    pub struct UploadV2Request {
+    pub struct UploadRequest {
         /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
         #[schemars(transform = FILE.on())]
         pub file: Bytes,
@@ -336,21 +306,9 @@ pub struct DetectResponse {
     pub blurhash: String,
 }
 
-/// List the stored pictures.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ListRequest {
-    /// The most pictures to return. 0 means 100.
-    #[schemars(transform = LIMIT.on())]
-    pub limit: i64,
-    /// The cursor from the previous page. Leave it empty for the first page.
-    #[schemars(transform = CURSOR.on())]
-    pub cursor: String,
-}
-
 api_types! {
     /// List the stored pictures.
-    pub struct ListV2Request {
+    pub struct ListRequest {
         /// The most pictures to return. 0 means 100.
         #[schemars(transform = LIMIT.on())]
         pub limit: i64,

@@ -58,7 +58,7 @@ pub fn piece(view: &View, req: PieceRequest) -> Result<Piece> {
     Ok(Piece { served: served.cached(left_secs.min(3600) as u32), details })
 }
 
-pub fn list_entry<R>(name: &str, Kept { details, size, created }: Kept, _: &R) -> Option<Image> {
+pub fn list_entry(name: &str, Kept { details, size, created }: Kept, _: &BelowRequest) -> Option<Image> {
     Some(Image { name: name.into(), url: String::new(), size, created, details })
 }
 

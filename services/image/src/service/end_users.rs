@@ -45,7 +45,7 @@ impl Permit {
     }
 }
 
-pub async fn upload(cx: Cx, user: EndUser, req: UploadV2Request) -> Result<UploadResponse> {
+pub async fn upload(cx: Cx, user: EndUser, req: UploadRequest) -> Result<UploadResponse> {
     let permit = Permit::get(&cx, user, &req.name, &req.url).await?;
     let made = handlers::upload_as(&cx, req, Some(permit.terms)).await?;
     Ok(UploadResponse { url: permit.reveal(made.url) })
@@ -70,9 +70,9 @@ pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteR
     call(&cx, req).await
 }
 
-pub async fn list(cx: Cx, user: EndUser, req: ListV2Request) -> Result<ListResponse> {
+pub async fn list(cx: Cx, user: EndUser, req: ListRequest) -> Result<ListResponse> {
     rights(&cx, user, &[&req.prefix]).await?.list(&req.prefix)?;
-    public::list_v2(cx, req).await
+    public::list(cx, req).await
 }
 
 pub async fn link(cx: Cx, user: EndUser, req: LinkRequest) -> Result<LinkResponse> {

@@ -66,16 +66,11 @@ async fn fetch(cx: &Cx, url: &str) -> Result<Vec<u8>> {
 }
 
 pub async fn upload(cx: Cx, req: UploadRequest) -> Result<UploadResponse> {
-    let UploadRequest { file, base64, url, name, private, variants, ttl } = req;
-    upload_v2(cx, UploadV2Request { file, base64, url, name, private, variants, ttl, strip_metadata: false }).await
-}
-
-pub async fn upload_v2(cx: Cx, req: UploadV2Request) -> Result<UploadResponse> {
     upload_as(&cx, req, None).await
 }
 
 /// `terms` holds the limits that the rules set for an end user. It is `None` for every other caller.
-pub async fn upload_as(cx: &Cx, req: UploadV2Request, terms: Option<Writable>) -> Result<UploadResponse> {
+pub async fn upload_as(cx: &Cx, req: UploadRequest, terms: Option<Writable>) -> Result<UploadResponse> {
     check_name(cx, &req.name, terms).await?;
     let source = Source::of(cx, req.file, req.base64, &req.url).await?;
     let check = move |file: &[u8], memory: &WorkMemory| {
@@ -173,5 +168,5 @@ async fn check_name(cx: &Cx, name: &str, terms: Option<Writable>) -> Result<()> 
 }
 
 async fn is_covered(cx: &Cx, name: &str) -> Result<bool> {
-    Ok(cx.is_active(sdk::Format::V4) && cover(&inner::call(cx, ReadRulesRequest {}).await?.rules, name))
+    Ok(cover(&inner::call(cx, ReadRulesRequest {}).await?.rules, name))
 }

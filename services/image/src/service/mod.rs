@@ -35,13 +35,11 @@ pub fn service() -> Service {
         .row(&RULES)
         .blobs(&commands::CONTENT)
         .handler(handlers::upload)
-        .handler(handlers::upload_v2)
         .handler(handlers::resize)
         .handler(handlers::convert)
         .command(commands::delete)
         .handler(handlers::detect)
         .handler(public::list)
-        .handler(public::list_v2)
         .handler(public::link)
         .command(end_users::set_rules)
         .query(end_users::read_rules)
@@ -51,8 +49,7 @@ pub fn service() -> Service {
         .command(commands::draw)
         .command(commands::put)
         .query(commands::piece)
-        .gather(Listing::of(&commands::KEPT, commands::list_entry::<AllRequest>))
-        .gather(Listing::of(&commands::KEPT, commands::list_entry::<BelowRequest>).prefix(|req| &req.prefix))
+        .gather(Listing::of(&commands::KEPT, commands::list_entry).prefix(|req| &req.prefix))
         .command(commands::sweep)
         .user_handler(Anybody, end_users::upload)
         .user_handler(Anybody, end_users::resize)
@@ -63,7 +60,6 @@ pub fn service() -> Service {
         .route(&IMAGES, public::request)
         .route(&SIGNED, |visit| Ok(ServeLinkRequest { visit: public::request(visit)? }))
         .refuses::<UploadRequest>(UPLOAD_ERRORS)
-        .refuses::<UploadV2Request>(UPLOAD_ERRORS)
         .refuses::<ResizeRequest>(EDIT_ERRORS)
         .refuses::<ConvertRequest>(EDIT_ERRORS)
         .refuses::<DeleteRequest>(&[MISSING_URL, FOREIGN_URL])
@@ -82,7 +78,7 @@ pub fn service() -> Service {
         )
         .example(
             "List the pictures whose names start with a prefix",
-            ListV2Request::default().prefix("dot".into()),
+            ListRequest::default().prefix("dot".into()),
             ListResponse { images: vec![kept], cursor: String::new() },
         )
         .example(
@@ -119,7 +115,7 @@ pub fn service() -> Service {
         )
         .example(
             "Store a picture without its GPS position and other metadata",
-            UploadV2Request::default().base64(DOT.into()).name(name()).strip_metadata(true),
+            UploadRequest::default().base64(DOT.into()).name(name()).strip_metadata(true),
             UploadResponse { url: url("dot.gif") },
         )
         .example("Delete a picture", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})

@@ -49,11 +49,7 @@ pub fn is_own(links: &Links, url: &str) -> bool {
     [&IMAGES, &SIGNED].iter().any(|route| account(&links.to(route, "")) == account(url))
 }
 
-pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<ListResponse> {
-    Ok(with_urls(&cx, inner::call(&cx, AllRequest { limit, cursor }).await?))
-}
-
-pub async fn list_v2(cx: Cx, ListV2Request { limit, cursor, prefix }: ListV2Request) -> Result<ListResponse> {
+pub async fn list(cx: Cx, ListRequest { limit, cursor, prefix }: ListRequest) -> Result<ListResponse> {
     let BelowResponse { images, cursor } = inner::call(&cx, BelowRequest { limit, cursor, prefix }).await?;
     Ok(with_urls(&cx, ListResponse { images, cursor }))
 }

@@ -4,9 +4,9 @@ pub(crate) mod internal;
 
 use internal::*;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { rss since(Format::V4) [BuiltIn]:
+endpoints! { rss [BuiltIn]:
     [ChangesDefinitions] settles Command Add(AddRequest) -> AddResponse, key name;
     [Grantable, ChangesDefinitions] frees Command Remove(RemoveRequest) -> RemoveResponse, key name;
     [Grantable, RevealsCredentials] reads Handler Feed(FeedRequest) -> FeedResponse;

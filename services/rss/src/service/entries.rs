@@ -18,12 +18,11 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
     let (now, before) = (tx.now(), tx.get_or_default(&INDEX)?);
     let mut unlisted: BTreeMap<&str, &Indexed> = before.iter().map(|known| (known.id.as_str(), known)).collect();
     let mut index = vec![];
-    let (listed, keeps_files) =
-        (items.iter().map(|item| item.id.clone()).collect::<BTreeSet<_>>(), tx.is_active(sdk::Format::V5));
+    let listed: BTreeSet<_> = items.iter().map(|item| item.id.clone()).collect();
     for ParsedItem { id, digest, link, title, summary, content, date, enclosures } in items {
-        // Enclosures are stored only from format 5 on. Changing the digest at that point makes older entries count as
-        // changed, so that their enclosures are stored too.
-        let digest = digest ^ i64::from(keeps_files);
+        // Entries that were stored before format 5 lack their enclosures, and have the plain digest. The flipped bit makes
+        // them count as changed.
+        let digest = digest ^ 1;
         // If several items have the same id in the document, the parser gives them distinct ids, which can change as
         // other items are added or removed. The stored entry keeps its original id.
         let is_renamed = |known: &&&Indexed| known.digest == digest && !listed.contains(&known.id);
@@ -34,10 +33,10 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
         if expires > now && known.is_none_or(|known| known.digest != digest) {
             let entry = StoredEntry { feed: url.into(), link, title, summary, content, date };
             tx.put_at_until(&ENTRIES, &id, &entry, expires)?;
-            if keeps_files && !enclosures.is_empty() {
+            if !enclosures.is_empty() {
                 let stored = |Enclosure { url, media_type, size }| StoredEnclosure { url, media_type, size };
                 tx.put_at_until(&ENCLOSURES, &id, &enclosures.into_iter().map(stored).collect(), expires)?;
-            } else if keeps_files && known.is_some() {
+            } else if known.is_some() {
                 tx.delete_at(&ENCLOSURES, &id)?;
             }
         }

@@ -7,7 +7,7 @@ pub static FEED: Row<StoredFeed> = Row::new("feed");
 /// lists, so that they are not stored again.
 pub static INDEX: Row<Vec<Indexed>> = Row::new("index");
 pub static ENTRIES: Table<String, StoredEntry> = Table::new("entries").expiring();
-/// The enclosures (attached files) of each entry that has any. Format 5 introduced this table.
+/// The enclosures (attached files) of each entry that has any.
 pub static ENCLOSURES: Table<String, Vec<StoredEnclosure>> = Table::new("enclosures").expiring();
 /// The feed names that are included in [`COUNT`]. Storing them keeps the count right if a feed is added or removed
 /// twice.

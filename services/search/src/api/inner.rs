@@ -3,22 +3,14 @@
 use super::*;
 
 api_types! {
-    /// Runs a search on the entity of its index.
+    /// Runs an end user's search on the entity of its index.
     pub struct FindRequest {
         /// The search to run.
-        pub search: SearchV2Request,
+        pub search: SearchRequest,
         /// The id of the end user who is searching. The index's read rule applies to this user. The id is empty if the
-        /// user is not signed in, and absent if the caller is not an end user.
+        /// user is not signed in.
         #[schemars(transform = NEW_ID.on())]
-        pub user: Option<String>,
-    }
-
-    /// The result of a search.
-    pub struct FindResponse {
-        /// The page of matches.
-        pub page: SearchResponse,
-        /// Whether the index is waiting for its re-indexing to be started.
-        pub needs_reindexing: bool,
+        pub user: String,
     }
 
     /// Re-indexes the next batch of records.

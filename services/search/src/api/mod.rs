@@ -1,18 +1,18 @@
 //! The public interface of `search`: its endpoints, error reasons, and request and response types.
 
-mod extensions;
 pub(super) mod inner;
+mod settings;
 
-pub use extensions::*;
 pub use service_support_query::BAD_QUERY;
 pub use service_support_query::{BAD_CURSOR, BAD_ORDER};
+pub use settings::*;
 
 use inner::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Reason, api_types, endpoints};
+use wire::{JsonObject, Reason, api_types, endpoints};
 
 endpoints! { search [BuiltIn, InPackages, HasIndexRules]:
     [Grantable, Overwrites] Command Index(IndexRequest) -> IndexResponse, key index;
@@ -23,19 +23,14 @@ endpoints! { search [BuiltIn, InPackages, HasIndexRules]:
     [Grantable, Overwrites] Command IndexMany(IndexManyRequest) -> IndexManyResponse, key index;
     [Grantable] Gather ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
 
-    since(Format::V4) {
-        [Grantable, ChangesDefinitions, Overwrites]
-        Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
-        [Grantable] Query DescribeIndex(DescribeIndexRequest) -> DescribeIndexResponse, key index;
-        [ChangesDefinitions, Overwrites] Command SetRules(SetRulesRequest) -> SetRulesResponse, key index;
-        [Grantable] Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key index;
+    [Grantable, ChangesDefinitions, Overwrites]
+    Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
+    [Grantable] Query DescribeIndex(DescribeIndexRequest) -> DescribeIndexResponse, key index;
+    [ChangesDefinitions, Overwrites] Command SetRules(SetRulesRequest) -> SetRulesResponse, key index;
+    [Grantable] Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key index;
 
-        extends(SearchRequest) reads Handler SearchV2(SearchV2Request) -> SearchResponse;
-        extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;
-
-        internal Query Find(FindRequest) -> FindResponse, key(searched_index, "the index");
-        internal Command Reindex(ReindexRequest) -> ReindexResponse, key index;
-    }
+    internal Query Find(FindRequest) -> SearchResponse, key(searched_index, "the index");
+    internal Command Reindex(ReindexRequest) -> ReindexResponse, key index;
 }
 
 fn searched_index(request: &FindRequest) -> String {
@@ -73,8 +68,7 @@ const NAME: Bound = Bound::bytes(1, 64).missing(MISSING, "Missing index param");
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING, "Missing id param");
 const NEW_ID: Bound = Bound::bytes(0, 256);
 const DATA: Bound = Bound::bytes(0, 256 << 10);
-const QUERY: Bound = Bound::bytes(1, 4096).missing(MISSING, "Missing query param");
-const ANY_QUERY: Bound = Bound::bytes(0, 4096);
+const QUERY: Bound = Bound::bytes(0, 4096);
 const TEXT: Bound = Bound::bytes(0, 1024);
 const PARAMS: Bound = Bound::bytes(0, 16 << 10);
 const FIELD: Bound = Bound::bytes(1, 256);
@@ -161,39 +155,53 @@ pub struct DeleteRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Find records by their words and values, best first.
-///
-/// In a query, `name == 'john doe'` finds either word, `'"john doe"'` finds both in this order, `'jo*'` finds words of
-/// this pattern, `'jonn~'` finds similar words with the same first letter, and `'*'` finds any value. Case and accents
-/// are ignored. `!=` finds all other records, and `== null` those without a value. `<`, `<=`, `>` and `>=` compare
-/// numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct SearchRequest {
-    /// The name of the index.
-    #[schemars(transform = NAME.on())]
-    pub index: String,
-    /// The condition, such as `name == 'John' AND (age >= 18 OR address.city == 'Lon*')`.
-    #[schemars(transform = QUERY.on())]
-    pub query: String,
-    /// The page size. The default is 10. A page also ends at 4 MiB.
-    #[schemars(transform = HITS.on())]
-    pub limit: i32,
-    /// The cursor of the previous page. Writes change scores, so without `sort` they can move records between pages.
-    #[schemars(transform = CURSOR.on())]
-    pub cursor: String,
-    /// The field to sort by; records without it come last. The default is the best match first. Ties are sorted by id.
-    #[schemars(transform = ANY_FIELD.on())]
-    pub sort: String,
-    /// The direction of `sort`: `asc` (the default) or `desc`.
-    #[schemars(transform = WORD.on())]
-    pub order: String,
-    /// The fields whose values are counted over all matches.
-    #[schemars(transform = FIELDS.on())]
-    pub facets: Vec<String>,
-    /// The fields for which to return excerpts that mark the words found.
-    #[schemars(transform = FIELDS.on())]
-    pub highlight: Vec<String>,
+api_types! {
+    /// Find records by their words and values, best first.
+    ///
+    /// In a query, `name == 'john doe'` finds either word, `'"john doe"'` finds both in this order, `'jo*'` finds words
+    /// of this pattern, `'jonn~'` finds similar words with the same first letter, and `'*'` finds any value. Case and
+    /// accents are ignored. `!=` finds all other records, and `== null` those without a value. `<`, `<=`, `>` and `>=`
+    /// compare numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
+    pub struct SearchRequest {
+        /// The name of the index.
+        #[schemars(transform = NAME.on())]
+        pub index: String,
+        /// The condition, such as `name == 'John' AND (age >= 18 OR address.city == 'Lon*')`.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// The page size. The default is 10. A page also ends at 4 MiB.
+        #[schemars(transform = HITS.on())]
+        pub limit: i32,
+        /// The cursor of the previous page. Writes change scores, so without `sort` they can move records between
+        /// pages.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+        /// The field to sort by; records without it come last. The default is the best match first. Ties are sorted by
+        /// id.
+        #[schemars(transform = ANY_FIELD.on())]
+        pub sort: String,
+        /// The direction of `sort`: `asc` (the default) or `desc`.
+        #[schemars(transform = WORD.on())]
+        pub order: String,
+        /// The fields whose values are counted over all matches.
+        #[schemars(transform = FIELDS.on())]
+        pub facets: Vec<String>,
+        /// The fields for which to return excerpts that mark the words found.
+        #[schemars(transform = FIELDS.on())]
+        pub highlight: Vec<String>,
+        /// What a person typed into a search box. Every word, and every phrase in double quotes, must occur in the
+        /// record. No other character has a special meaning. Give `text`, `query` or both; with both, a record must
+        /// match both.
+        #[schemars(transform = TEXT.on())]
+        pub text: String,
+        /// The fields in which `text` is searched. The default is all fields.
+        #[schemars(transform = TEXT_FIELDS.on())]
+        pub fields: Vec<String>,
+        /// The values of the `$name` parameters in `query`. In a parameter's value, `*`, `~` and quotes have no special
+        /// meaning.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
 }
 
 /// A page of matches.
@@ -231,16 +239,21 @@ pub struct Facet {
     pub count: i32,
 }
 
-/// Create an empty index.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct CreateIndexRequest {
-    /// The name of the index: letters, digits and hyphens, with no hyphen at either end.
-    #[schemars(transform = NAME.on())]
-    pub index: String,
-    /// The fields that accept values of one type only. All other fields accept any type.
-    #[schemars(transform = DECLARED.on())]
-    pub fields: Vec<Field>,
+api_types! {
+    /// Create an empty index.
+    pub struct CreateIndexRequest {
+        /// The name of the index: letters, digits and hyphens, with no hyphen at either end.
+        #[schemars(transform = NAME.on())]
+        pub index: String,
+        /// The fields that accept values of one type only. All other fields accept any type.
+        #[schemars(transform = DECLARED.on())]
+        pub fields: Vec<Field>,
+        /// The language by which words are stemmed, so that `running` finds `runs`: `arabic`, `danish`, `dutch`,
+        /// `english`, `finnish`, `french`, `german`, `hungarian`, `italian`, `norwegian`, `portuguese`, `romanian`,
+        /// `russian`, `spanish`, `swedish`, `tamil` or `turkish`, or a code such as `en`. The default is `none`.
+        #[schemars(transform = WORD.on())]
+        pub language: String,
+    }
 }
 
 /// A declared field.

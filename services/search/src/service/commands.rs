@@ -19,20 +19,15 @@ pub fn check_name(name: &str) -> Result<()> {
 }
 
 pub fn create_index(tx: &mut Tx, req: CreateIndexRequest) -> Result<CreateIndexResponse> {
+    let language = language_name(&req.language)?;
     check_name(&req.index)?;
     req.fields.iter().try_for_each(|field| type_test(&field.r#type).map(drop))?;
     if tx.get(&HEAD)?.is_some() {
         return Err(ALREADY_EXISTS.because("Index already exists"));
     }
     let declared = req.fields.into_iter().map(|field| (field.name, field.r#type)).collect();
-    reindex::prepare(tx)?;
+    reindex::set_language(tx, language)?;
     tx.put(&HEAD, &Head { declared, ..Default::default() }).map(|()| CreateIndexResponse {})
-}
-
-pub fn create_index_v2(tx: &mut Tx, req: CreateIndexV2Request) -> Result<CreateIndexResponse> {
-    let language = language_name(&req.language)?;
-    let created = create_index(tx, CreateIndexRequest { index: req.index, fields: req.fields })?;
-    reindex::set_language(tx, language).map(|_| created)
 }
 
 /// Writes only a few range deletions to the log, however large the index is.

@@ -1,19 +1,17 @@
 //! The number of records that contain each frequent word (its document frequency).
 //!
 //! Scores depend on that number. If it is stored, a search can look the word up in a few candidate records instead of
-//! reading all of the word's postings. A count is either exact or missing, so indexes of earlier releases need no
-//! migration, and rare words need no row.
+//! reading all of the word's postings. A count is either exact or missing, so rare words need no row.
 
 use super::rows::{Head, POSTINGS};
 use super::terms::{FieldId, Terms};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-/// The number of postings of each frequent word that has been counted, by term. These rows exist since format 5.
+/// The number of postings of each frequent word that has been counted, by term.
 pub static COUNTS: Table<SortKey, u32> = Table::new("counts");
 
 /// A word's count is stored only if the word has at least this many postings, and is deleted when it falls below half
@@ -47,7 +45,7 @@ pub fn adjust(tx: &mut Tx, terms: &[SortKey], change: i32) -> Result<()> {
 /// [`FREQUENT`], so a frequent word is soon selected. Counting the rare words that are selected costs about one read
 /// for each posting that is written.
 pub fn sample(tx: &mut Tx, head: &Head, terms: &Terms) -> Vec<SortKey> {
-    if head.count < FREQUENT.get() as i32 || !tx.is_active(Format::V5) {
+    if head.count < FREQUENT.get() as i32 {
         return vec![];
     }
     let words = terms.all.keys().filter(|term| FieldId::is_word(term));

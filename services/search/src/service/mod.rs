@@ -53,24 +53,20 @@ pub fn service() -> Service {
         .query(reindex::describe_index)
         .command(rules::set_rules)
         .query(rules::read_rules)
-        .handler(page::search_v2)
-        .command(commands::create_index_v2)
         .query(page::find)
         .command(reindex::reindex)
         .user_handler(Anybody, page::search_as_user)
         .refuses::<IndexRequest>(INDEXING)
         .refuses::<DeleteRequest>(&[MISSING, NOT_FOUND])
-        .refuses::<SearchRequest>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
-        .refuses::<CreateIndexRequest>(&[MISSING, BAD_NAME, BAD_TYPE, ALREADY_EXISTS])
         .refuses::<DeleteIndexRequest>(&[MISSING, NOT_FOUND])
         .refuses::<IndexManyRequest>(INDEXING)
         .refuses::<ConfigureIndexRequest>(&[MISSING, BAD_LANGUAGE, NOT_FOUND])
         .refuses::<DescribeIndexRequest>(&[MISSING, NOT_FOUND])
         .refuses::<SetRulesRequest>(&[MISSING, BAD_NAME, BAD_QUERY])
         .refuses::<ReadRulesRequest>(&[MISSING, NOT_FOUND])
-        .refuses::<SearchV2Request>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
-        .refuses::<CreateIndexV2Request>(&[MISSING, BAD_NAME, BAD_TYPE, BAD_LANGUAGE, ALREADY_EXISTS])
-        .example("Create an index", CreateIndexRequest { index: index(), fields: vec![] }, CreateIndexResponse {})
+        .refuses::<SearchRequest>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
+        .refuses::<CreateIndexRequest>(&[MISSING, BAD_NAME, BAD_TYPE, BAD_LANGUAGE, ALREADY_EXISTS])
+        .example("Create an index", CreateIndexRequest { index: index(), ..Default::default() }, CreateIndexResponse {})
         .example(
             "Index a record",
             IndexRequest { index: index(), data: john().data, id: john().id, replace: false },
@@ -97,7 +93,7 @@ pub fn service() -> Service {
         )
         .example(
             "Search for what a person typed",
-            SearchV2Request::default().index(index()).text("Jöhn?".into()),
+            SearchRequest::default().index(index()).text("Jöhn?".into()),
             SearchResponse { records: vec![john()], matches: vec![unmarked], total: 1, ..Default::default() },
         )
         .example("Delete a record", DeleteRequest { id: john().id, index: index() }, DeleteResponse {})
@@ -112,7 +108,7 @@ pub fn service() -> Service {
         .example("Delete the index", DeleteIndexRequest { index: index() }, DeleteIndexResponse {})
         .example(
             "Create an index that stems English words",
-            CreateIndexV2Request::default().index(articles()).language("english".into()),
+            CreateIndexRequest::default().index(articles()).language("english".into()),
             CreateIndexResponse {},
         )
         .example(

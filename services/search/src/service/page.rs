@@ -23,42 +23,22 @@ const FACET_BYTES: usize = 512;
 const TEXT_FIELDS_MAX: usize = 1000;
 
 pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
-    let SearchRequest { index, query, limit, cursor, sort, order, facets, highlight } = req;
-    let req = SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() };
     run(view, req, &mut Matcher::new(view)?)
 }
 
-/// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON call that
-/// accepts a stale read goes to [`search`] instead, unless it uses fields that only [`SearchV2Request`] has.
-pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
-    find_and_reindex(&cx, FindRequest { search: req, user: None }).await
+pub async fn search_as_user(cx: Cx, user: EndUser, req: SearchRequest) -> Result<SearchResponse> {
+    call(&cx, FindRequest { search: req, user: user.id }).await
 }
 
-pub async fn search_as_user(cx: Cx, user: EndUser, req: SearchV2Request) -> Result<SearchResponse> {
-    find_and_reindex(&cx, FindRequest { search: req, user: Some(user.id) }).await
-}
-
-async fn find_and_reindex(cx: &Cx, req: FindRequest) -> Result<SearchResponse> {
-    let index = req.search.index.clone();
-    let found = call(cx, req).await?;
-    if found.needs_reindexing {
-        // The response is correct even if this call fails, and the next search tries again.
-        let _ = cx.call(ReindexRequest { index }).await;
-    }
-    Ok(found.page)
-}
-
-pub fn find(view: &View, req: FindRequest) -> Result<FindResponse> {
+pub fn find(view: &View, req: FindRequest) -> Result<SearchResponse> {
     let mut matcher = Matcher::new(view)?;
-    if let Some(user) = &req.user
-        && let Some(rule) = rules::for_user(view, user)?
-    {
+    if let Some(rule) = rules::for_user(view, &req.user)? {
         matcher.restrict(&rule)?;
     }
-    Ok(FindResponse { page: run(view, req.search, &mut matcher)?, needs_reindexing: reindex::needs_start(view)? })
+    run(view, req.search, &mut matcher)
 }
 
-pub fn run(view: &View, req: SearchV2Request, matcher: &mut Matcher) -> Result<SearchResponse> {
+pub fn run(view: &View, req: SearchRequest, matcher: &mut Matcher) -> Result<SearchResponse> {
     if req.query.is_empty() && req.text.is_empty() {
         return Err(MISSING.because("Missing query param"));
     }

@@ -1,6 +1,6 @@
 //! The analyzer settings of an index, and the background re-indexing that applies them to existing records.
 //!
-//! An index of format 3 has no [`Analysis`] row. Once format 4 is active, the first write or search creates the row and
+//! An index that was stored in format 3 has no [`Analysis`] row. The migration calls [`prepare`], which creates the row and
 //! starts a timer that re-indexes the records in the order of their ids, a bounded batch per command. Each record swaps
 //! its old terms for new ones in one commit, and queries look for both kinds until no old ones are left, so a record
 //! can be found at every moment. A change of language runs the same pass again.
@@ -10,7 +10,6 @@ use super::postings;
 use super::rows::{self, HEAD, RECEIPTS, RECORDS, Receipt};
 use super::terms::{Terms, flatten};
 use crate::api::{inner::*, *};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use std::time::Duration;
@@ -56,21 +55,17 @@ pub fn analyzers(view: &View) -> Result<Vec<Analyzer>> {
     Ok([Analyzer::standard(&analysis.language)].into_iter().chain(legacy).collect())
 }
 
-/// Whether the index needs a re-indexing pass and no timer is set to run it.
-pub fn needs_start(view: &View) -> Result<bool> {
-    Ok(match view.get(&ANALYSIS)? {
-        Some(analysis) => analysis.pass.is_some() && view.timer(TIMER)?.is_none(),
-        None => true,
-    })
-}
-
-/// Returns the analyzer for new records. If format 4 is active, it first upgrades an index of format 3.
+/// Returns the analyzer for new records. It first gives an index its settings if it has none, and resumes a pass that has
+/// lost its timer.
 pub fn prepare(tx: &mut Tx) -> Result<Analyzer> {
-    match tx.get(&ANALYSIS)? {
-        Some(analysis) => Ok(Analyzer::standard(&analysis.language)),
-        None if tx.is_active(Format::V4) => set_language(tx, "").map(|_| Analyzer::standard("")),
-        None => Ok(Analyzer::Legacy),
+    let Some(analysis) = tx.get(&ANALYSIS)? else {
+        set_language(tx, "")?;
+        return Ok(Analyzer::standard(""));
+    };
+    if analysis.pass.is_some() && tx.timer(TIMER)?.is_none() {
+        save(tx, &analysis)?;
     }
+    Ok(Analyzer::standard(&analysis.language))
 }
 
 /// Stores the language, and starts a re-indexing pass if the records need one. Returns whether a pass is in progress.
@@ -117,8 +112,8 @@ pub fn reindex(tx: &mut Tx, _: ReindexRequest) -> Result<ReindexResponse> {
     if tx.get(&HEAD)?.is_none() {
         return Ok(ReindexResponse {});
     }
-    let analyzer = prepare(tx)?;
     let mut analysis = tx.get_or_default(&ANALYSIS)?;
+    let analyzer = Analyzer::standard(&analysis.language);
     let Some(mut pass) = analysis.pass.take() else { return Ok(ReindexResponse {}) };
     let records = tx.scan(&RECORDS).after(&pass.last).within(BATCH_BYTES).take(BATCH_RECORDS.get())?;
     let (is_finished, mut spent) = (records.is_empty(), 0);

@@ -6,7 +6,6 @@ use super::query::{self, Query, Written};
 use super::reindex;
 use super::rows::{HEAD, head};
 use crate::api::*;
-use sdk::Format;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use service_support_query::lint;
@@ -20,17 +19,12 @@ pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> 
         reindex::prepare(tx)?;
         tx.put(&HEAD, &Default::default())?;
     }
-    let (mut warnings, has_format_5) = (vec![], tx.is_active(Format::V5));
+    let mut warnings = vec![];
     if req.read.trim().is_empty() {
         tx.delete(&READ_RULE)?;
     } else {
         if let Some(rule) = parse(&req.read, "")? {
-            rule.check_supported(has_format_5)?;
-            // Warnings need format 5, because the reply is stored and an older node could not decode a reply with
-            // warnings.
-            if has_format_5 {
-                warnings = lint::warnings("read", &rule, |comparison| &comparison.path);
-            }
+            warnings = lint::warnings("read", &rule, |comparison| &comparison.path);
         }
         tx.put(&READ_RULE, &req.read)?;
     }

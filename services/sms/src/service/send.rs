@@ -7,7 +7,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use service_support_delivery::{self as delivery, Attempts, RECORD, Record, State, outbox};
 use std::time::Duration;
-use wire::{Format, Outcome};
+use wire::Outcome;
 
 /// How long a call waits for delivery. This is less than a call's default deadline, so that the caller gets the message
 /// id even if the provider is slow.
@@ -21,13 +21,6 @@ pub async fn send(cx: Cx, fallback: Option<Provider>, req: SendRequest) -> Resul
         None => {
             text::refuse_blocked(&cx.settings(), &req)?;
             let segments = text::segments(&message.text).len();
-            // Until format 5 is active, a node of release 0.1.1 may deliver the message, and Kannel would then truncate
-            // it.
-            if segments > 1 && !cx.is_active(Format::V5) {
-                return Err(
-                    TOO_LONG.because("message is too long: it must fit into one SMS until every node is upgraded")
-                );
-            }
             provider::choose(&cx, fallback)?;
             limits::spend(&cx, &id, &message.to, segments as u64).await?;
             let last_digits = message.to[message.to.len() - 4..].to_string();

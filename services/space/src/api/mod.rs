@@ -13,7 +13,7 @@ use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Bytes, Format, Reason, Rfc3339, endpoints};
+use wire::{Bytes, Reason, Rfc3339, endpoints};
 
 endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]:
     [Grantable] body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
@@ -28,9 +28,9 @@ endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]
     [Grantable, Destroys, Overwrites] Handler Move(MoveRequest) -> CreateResponse;
     [Grantable] frees Handler DeleteMany(DeleteManyRequest) -> DeleteResponse;
     [ChangesDefinitions, Overwrites]
-    since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
     [Grantable]
-    since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
+    Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
 
     [RestoreStep] internal Command Begin(BeginRequest) -> CreateResponse, key name;
     [RestoreStep] internal Command Part(PartRequest) -> Served, key name;

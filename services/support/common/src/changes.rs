@@ -159,7 +159,7 @@ pub async fn follow<F: Followed>(cx: Cx, id: String, after: String, mut out: Sin
 fn append(tx: &mut Tx, change: &Change) -> Result<Appended> {
     let head = tx.get_or_default(&HEAD)?;
     let number = head.max(tx.history()?.unsigned_abs()) + 1;
-    if number > head + 1 && tx.is_active(sdk::Format::V5) {
+    if number > head + 1 {
         tx.put(&JUMP, &(head, number))?;
     }
     tx.put_at_until(&CHANGES, &number, change, tx.now().plus(KEPT))?;

@@ -3,8 +3,8 @@
 //! They are declared here so that neither service has to be compiled before the other. `docs/internals/messaging.md`
 //! describes the protocol.
 
+use wire::Endpoint;
 use wire::limits::Bound;
-use wire::{Endpoint, Format};
 
 /// The key of the entity of `user` that holds an account's settings.
 pub const SETTINGS: &str = "settings";
@@ -15,7 +15,7 @@ const IDS: Bound = Bound::items(0, 1000).each(&TEXT);
 mod of_user {
     use super::*;
 
-    wire::endpoints! { user since(Format::V7):
+    wire::endpoints! { user:
         internal frees Command FollowDeletions(FollowDeletionsRequest) -> Noted, key(|_| SETTINGS.into(), "the settings");
         internal frees Command RecordCreated(RecordCreatedRequest) -> Noted, key(|_| SETTINGS.into(), "the settings");
         internal frees Command Erased(ErasedRequest) -> Noted, key(|r: &ErasedRequest| r.attempt.key.clone(), "the user");
@@ -26,7 +26,7 @@ mod of_user {
 mod of_db {
     use super::*;
 
-    wire::endpoints! { db since(Format::V7):
+    wire::endpoints! { db:
         internal frees Command EraseUser(EraseUserRequest)
             -> Noted, key(|r: &EraseUserRequest| r.attempt.database.clone(), "the database");
     }

@@ -2,7 +2,7 @@
 
 use crate::{Attempts, CONTENT_BYTES_MAX, Channel, Receipt, Record};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
-use sdk::{Bytes, Format, Key, Request};
+use sdk::{Bytes, Key, Request};
 use serde::{Deserialize, Serialize};
 use service_support_common::hidden;
 use std::borrow::Cow;
@@ -53,7 +53,6 @@ macro_rules! requests {
             const KEY: &'static str = "id";
             const INTERNAL: bool = true;
             const SENSITIVE: bool = true;
-            const SINCE: Format = Format::V4;
             const BODY_BYTES_MAX: usize = 2 * CONTENT_BYTES_MAX;
 
             fn key(&self) -> Key {

@@ -7,7 +7,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, civil::DateTime};
 use sdk::fetch::OUTBOUND_OFF;
 use sdk::{Cx, Result};
-use service_time::{INVALID_LOCATION, LOCATION_NOT_FOUND, ZoneResponse, ZoneV2Request};
+use service_time::{INVALID_LOCATION, LOCATION_NOT_FOUND, ZoneRequest, ZoneResponse};
 
 /// A place with its time zone. Names that are unknown are empty.
 pub struct Located {
@@ -31,7 +31,7 @@ impl Located {
 /// `invalid_location` and `location_not_found`.
 pub async fn locate(cx: &Cx, text: &str) -> Result<Located> {
     let text = text.trim();
-    let unknown = match cx.call(ZoneV2Request::default().location(text.into())).await {
+    let unknown = match cx.call(ZoneRequest::default().location(text.into())).await {
         Ok(found) => return refine(cx, text, found).await,
         Err(error) if error.is(&INVALID_LOCATION) => return Err(INVALID_LOCATION.because(error.detail)),
         Err(error) if error.is(&LOCATION_NOT_FOUND) => LOCATION_NOT_FOUND.because(error.detail),
@@ -55,15 +55,20 @@ async fn refine(cx: &Cx, text: &str, found: ZoneResponse) -> Result<Located> {
     let zone =
         zone.ok_or_else(|| LOCATION_NOT_FOUND.because("location not found: this is a time zone and not a place"))?;
     let point = LatLng(found.latitude, found.longitude);
-    // The `time` service reports alternatives only from format 5 on, so they are looked up here.
     let named = places::resolve(text).filter(|named| LatLng(named.place.latitude, named.place.longitude) == point);
-    if named.as_ref().is_some_and(|named| named.is_approximate)
+    if named.is_some_and(|named| named.is_approximate)
         && let Ok(Some(exact)) = at_nominatim(cx, text).await
     {
         return Ok(exact);
     }
-    let alternatives = named.map(|named| named.alternatives()).unwrap_or_default();
-    Ok(Located { name: found.location, region: found.region, country: found.country, point, zone, alternatives })
+    Ok(Located {
+        name: found.location,
+        region: found.region,
+        country: found.country,
+        point,
+        zone,
+        alternatives: found.alternatives,
+    })
 }
 
 async fn at_nominatim(cx: &Cx, text: &str) -> Result<Option<Located>> {

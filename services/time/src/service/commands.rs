@@ -1,6 +1,7 @@
-//! The endpoints. Each is a pure function of the request and, if the request names no time, of the node's clock.
+//! The endpoints. A request that names no time gets the time of the node's clock.
 
-use super::locate::{Location, locate};
+use super::locate::Location;
+use super::lookups::{find, find_if_given};
 use super::zone::{Ambiguity, Zone};
 use crate::api::*;
 use jiff::Timestamp;
@@ -13,58 +14,46 @@ const FIRST: Timestamp = Timestamp::constant(-2_208_988_800, 0);
 /// 9999-12-30T00:00:00Z. No zone has reached the year 10000 at that instant.
 const LAST: Timestamp = Timestamp::constant(253_402_128_000, 0);
 
-pub fn now(here: &NodeContext, req: NowRequest) -> Result<NowResponse> {
-    let at = moment(here, &req.at)?;
-    Ok(now_in(zone_if_given(&req.location)?, at))
-}
-
-pub fn now_in(zone: Option<Zone>, at: Timestamp) -> NowResponse {
-    let location = zone.as_ref().map_or("Prime Meridian".into(), |zone| zone.name.to_string());
-    let zone = zone.unwrap_or_else(Zone::utc);
+pub async fn now(cx: Cx, req: NowRequest) -> Result<NowResponse> {
+    let at = moment(cx.node_context(), &req.at)?;
+    let found = find_if_given(&cx, &req.location).await?;
+    let location = found.as_ref().map_or("Prime Meridian".into(), |found| found.zone.name.to_string());
+    let Choice { zone, place, alternatives } = Choice::of(found);
     let Moment { timestamp, abbreviation, .. } = zone.moment(at);
-    NowResponse {
+    Ok(NowResponse {
         localtime: zone.local(at).strftime("%H:%M:%S").to_string(),
         timestamp,
         location,
         timezone: abbreviation,
         unix: unix(at),
-    }
+        place,
+        alternatives,
+    })
 }
 
-pub fn zone(here: &NodeContext, req: ZoneRequest) -> Result<ZoneResponse> {
-    let at = moment(here, &req.at)?;
-    Ok(zone_of(locate(&req.location)?, at))
+pub async fn zone(cx: Cx, req: ZoneRequest) -> Result<ZoneResponse> {
+    let at = moment(cx.node_context(), &req.at)?;
+    Ok(zone_of(find(&cx, &req.location).await?, at))
 }
 
-pub fn convert(here: &NodeContext, req: ConvertRequest) -> Result<ConvertResponse> {
-    convert_between(here, &req.time, &req.pick, zone_if_given(&req.from), zone_if_given(&req.to))
-}
-
-/// Converts a time between two zones. The zones are passed as `Result`s, because errors in `pick` and `time` take
-/// precedence over their errors.
-pub fn convert_between(
-    here: &NodeContext,
-    time: &str,
-    pick: &str,
-    from: Result<Option<Zone>>,
-    to: Result<Option<Zone>>,
-) -> Result<ConvertResponse> {
-    let pick = match pick {
+pub async fn convert(cx: Cx, req: ConvertRequest) -> Result<ConvertResponse> {
+    let pick = match req.pick.as_str() {
         "" => Disambiguation::Compatible,
         "earlier" => Disambiguation::Earlier,
         "later" => Disambiguation::Later,
         "reject" => Disambiguation::Reject,
         other => return Err(INVALID_PICK.because(format!("pick must be earlier, later or reject, not {other:?}"))),
     };
-    let time = ParsedTime::read(time)?;
-    let (from, to) = (from?.unwrap_or_else(Zone::utc), to?.unwrap_or_else(Zone::utc));
+    let time = ParsedTime::read(&req.time)?;
+    let source = Choice::of(find_if_given(&cx, &req.from).await?);
+    let target = Choice::of(find_if_given(&cx, &req.to).await?);
     let (at, ambiguity) = match time {
-        ParsedTime::Nothing => (moment(here, "")?, Ambiguity::None),
+        ParsedTime::Nothing => (moment(cx.node_context(), "")?, Ambiguity::None),
         ParsedTime::Moment(at) => (at, Ambiguity::None),
-        ParsedTime::Local(local) => from.moment_of(local, pick)?,
+        ParsedTime::Local(local) => source.zone.moment_of(local, pick)?,
     };
     within("time", at)?;
-    let (from, to) = (from.moment(at), to.moment(at));
+    let (from, to) = (source.zone.moment(at), target.zone.moment(at));
     Ok(ConvertResponse {
         unix: unix(at),
         difference_seconds: to.offset_seconds - from.offset_seconds,
@@ -76,6 +65,10 @@ pub fn convert_between(
         .into(),
         from,
         to,
+        from_place: source.place,
+        to_place: target.place,
+        from_alternatives: source.alternatives,
+        to_alternatives: target.alternatives,
     })
 }
 
@@ -88,29 +81,27 @@ pub fn list(here: &NodeContext, req: ListRequest) -> Result<ListResponse> {
     Ok(ListResponse { zones: zones.map(|zone| zone.moment(at)).collect() })
 }
 
-pub fn batch(here: &NodeContext, req: BatchRequest) -> Result<BatchResponse> {
-    let at = moment(here, &req.at)?;
-    Ok(batch_of(req.locations.iter().map(|query| (query.clone(), locate(query))), at))
-}
-
-pub fn batch_of(found: impl Iterator<Item = (String, Result<Location>)>, at: Timestamp) -> BatchResponse {
+pub async fn batch(cx: Cx, req: BatchRequest) -> Result<BatchResponse> {
+    let at = moment(cx.node_context(), &req.at)?;
     let mut response = BatchResponse::default();
-    for (query, location) in found {
-        match location {
+    for query in req.locations {
+        match find(&cx, &query).await {
             Ok(spot) => response.zones.push(BatchZone { query, zone: zone_of(spot, at) }),
             Err(why) => {
                 response.failed.push(BatchFailure { query, reason: why.reason.into_owned(), detail: why.detail });
             }
         }
     }
-    response
+    Ok(response)
 }
 
-pub fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
+fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
     let (local, next) = (spot.zone.local(at), spot.zone.next_change(at));
     let Moment { timezone, abbreviation, dst, offset_seconds, .. } = spot.zone.moment(at);
     ZoneResponse {
-        location: spot.name.clone(),
+        place: label(&spot),
+        alternatives: spot.alternatives,
+        location: spot.name,
         region: spot.region.into(),
         country: spot.country,
         latitude: spot.latitude,
@@ -128,12 +119,28 @@ pub fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
     }
 }
 
-fn zone_if_given(location: &str) -> Result<Option<Zone>> {
-    if location.trim().is_empty() { Ok(None) } else { Ok(Some(locate(location)?.zone)) }
+fn label(found: &Location) -> String {
+    places::label(&found.name, found.region, &found.country)
+}
+
+/// What an optional location has been taken to mean. Without a location, the zone is UTC.
+struct Choice {
+    zone: Zone,
+    place: String,
+    alternatives: Vec<String>,
+}
+
+impl Choice {
+    fn of(found: Option<Location>) -> Choice {
+        match found {
+            Some(found) => Choice { place: label(&found), zone: found.zone, alternatives: found.alternatives },
+            None => Choice { zone: Zone::utc(), place: String::new(), alternatives: vec![] },
+        }
+    }
 }
 
 /// Returns the instant that `at` specifies, or the current time if `at` is empty.
-pub fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
+fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
     match ParsedTime::read(at) {
         Ok(ParsedTime::Moment(at)) => within("at", at),
         Ok(ParsedTime::Nothing) => Timestamp::from_nanosecond(here.now().0.into())

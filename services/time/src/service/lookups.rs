@@ -1,39 +1,9 @@
-//! Version 2 of the endpoints. They also find UK postcodes and IP addresses, by calling the `postcode` and `ip`
-//! services.
+//! Finds any location. UK postcodes and IP addresses need a call to the `postcode` or the `ip` service.
 
-use super::commands::{batch_of, convert_between, moment, now_in, zone_of};
 use super::locate::{Location, at_point, is_ip_address, locate, looks_like_postcode};
 use super::zone::Zone;
 use crate::api::*;
 use sdk::{Cx, Error, Result};
-
-pub async fn now(cx: Cx, request: NowV2Request) -> Result<NowResponse> {
-    let at = moment(cx.node_context(), &request.at)?;
-    Ok(now_in(zone_if_given(&cx, &request.location).await?, at))
-}
-
-pub async fn zone(cx: Cx, request: ZoneV2Request) -> Result<ZoneResponse> {
-    let at = moment(cx.node_context(), &request.at)?;
-    Ok(zone_of(find(&cx, &request.location).await?, at))
-}
-
-pub async fn convert(cx: Cx, request: ConvertV2Request) -> Result<ConvertResponse> {
-    let (from, to) = (zone_if_given(&cx, &request.from).await, zone_if_given(&cx, &request.to).await);
-    convert_between(cx.node_context(), &request.time, &request.pick, from, to)
-}
-
-pub async fn batch(cx: Cx, request: BatchV2Request) -> Result<BatchResponse> {
-    let at = moment(cx.node_context(), &request.at)?;
-    let mut found = vec![];
-    for query in &request.locations {
-        found.push(find(&cx, query).await);
-    }
-    Ok(batch_of(request.locations.into_iter().zip(found), at))
-}
-
-async fn zone_if_given(cx: &Cx, text: &str) -> Result<Option<Zone>> {
-    if text.trim().is_empty() { Ok(None) } else { Ok(Some(find(cx, text).await?.zone)) }
-}
 
 /// Finds a location. It calls the `postcode` or `ip` service only if [`locate`] finds nothing in the built-in data.
 pub async fn find(cx: &Cx, text: &str) -> Result<Location> {
@@ -49,6 +19,10 @@ pub async fn find(cx: &Cx, text: &str) -> Result<Location> {
         },
         result => result,
     }
+}
+
+pub async fn find_if_given(cx: &Cx, text: &str) -> Result<Option<Location>> {
+    if text.trim().is_empty() { Ok(None) } else { find(cx, text).await.map(Some) }
 }
 
 async fn of_postcode(cx: &Cx, postcode: String) -> Result<Location> {

@@ -2,38 +2,26 @@
 
 pub mod abbreviations;
 pub mod aliases;
-mod choices;
 mod commands;
 mod locate;
 mod lookups;
 pub mod zone;
 
 use crate::api::*;
-use choices::{convert_with, now_with, zone_with};
 use commands::{batch, convert, list, now, zone};
 use sdk::Service;
 
 /// Returns the `time` service.
 pub fn service() -> Service {
     let (london, at) = (|| "London".to_string(), || "2021-09-13T14:35:44.144293723Z".to_string());
-    let chosen = |place: &str| (place.to_string(), vec![]);
-    let in_england = || chosen("London, England, United Kingdom");
     Service::new("time", "The time now, anywhere, and its zone")
         .category("web")
         .hints(HINTS)
-        .local(now)
-        .local(zone)
-        .local(convert)
+        .handler(now)
+        .handler(zone)
+        .handler(convert)
         .local(list)
-        .local(batch)
-        .handler(lookups::now)
-        .handler(lookups::zone)
-        .handler(lookups::convert)
-        .handler(lookups::batch)
-        .handler(choices::now)
-        .handler(choices::zone)
-        .handler(choices::convert)
-        .handler(choices::batch)
+        .handler(batch)
         .example(
             "Get the time in London at an instant in 2021",
             NowRequest { location: london(), at: at() },
@@ -67,38 +55,25 @@ pub fn service() -> Service {
                 }],
             },
         )
-        .example("Get the time at a place", NowV2Request { location: london(), at: at() }, now_in_london())
-        .example("Get the zone of a place", ZoneV2Request { location: london(), at: at() }, london_in_2021())
-        .example(
-            "Convert a time between two places",
-            ConvertV2Request::default().time("2026-07-01 12:00".into()).from("New York".into()).to("Mumbai".into()),
-            noon_in_india(),
-        )
-        .example(
-            "Look up a list of places",
-            BatchV2Request { locations: vec![london()], at: at() },
-            BatchResponse { zones: vec![BatchZone { query: london(), zone: london_in_2021() }], failed: vec![] },
-        )
         .example(
             "Get the time at a street address",
-            NowV3Request { location: "10 Downing Street, London".into(), at: at() },
-            now_with(now_in_london(), in_england()),
+            NowRequest { location: "10 Downing Street, London".into(), at: at() },
+            now_in_london(),
         )
         .example(
             "Get the zone of a city in a given country",
-            ZoneV3Request { location: "London UK".into(), at: at() },
-            zone_with(london_in_2021(), in_england()),
+            ZoneRequest { location: "London UK".into(), at: at() },
+            london_in_2021(),
         )
         .example(
             "Convert a time between a state and a country",
-            ConvertV3Request::default().time("2026-07-01 12:00".into()).from("Maine".into()).to("India".into()),
-            convert_with(noon_in_india(), [chosen("Maine, United States"), chosen("India")]),
+            ConvertRequest::default().time("2026-07-01 12:00".into()).from("Maine".into()).to("India".into()),
+            ConvertResponse { from_place: "Maine, United States".into(), to_place: "India".into(), ..noon_in_india() },
         )
         .example(
             "Look up a list of places by their names in other languages",
-            BatchV3Request { locations: vec!["Londres".into()], at: at() },
-            BatchV3Response::default()
-                .zones(vec![BatchV3Zone { query: "Londres".into(), zone: zone_with(london_in_2021(), in_england()) }]),
+            BatchRequest { locations: vec!["Londres".into()], at: at() },
+            BatchResponse::default().zones(vec![BatchZone { query: "Londres".into(), zone: london_in_2021() }]),
         )
 }
 
@@ -109,6 +84,8 @@ fn now_in_london() -> NowResponse {
         location: "Europe/London".into(),
         timezone: "BST".into(),
         unix: 1_631_543_744,
+        place: "London, England, United Kingdom".into(),
+        alternatives: vec![],
     }
 }
 
@@ -125,7 +102,9 @@ fn noon_in_india() -> ConvertResponse {
         },
         unix: 1_782_921_600,
         difference_seconds: 34_200,
-        ambiguity: String::new(),
+        from_place: "New York City, New York, United States".into(),
+        to_place: "Asia/Kolkata".into(),
+        ..Default::default()
     }
 }
 
@@ -146,6 +125,8 @@ fn london_in_2021() -> ZoneResponse {
         next_change: "2021-10-31T01:00:00Z".into(),
         next_offset_seconds: 0,
         next_abbreviation: "GMT".into(),
+        place: "London, England, United Kingdom".into(),
+        alternatives: vec![],
     }
 }
 

@@ -3,10 +3,10 @@
 
 use super::{destination, pauses};
 use crate::api::*;
-use sdk::fetch::{Host, URL_MAX, Url};
+use sdk::fetch::{Host, Url};
 use sdk::prelude::*;
 use sdk::public::Served;
-use wire::error::reasons::{DISK_FULL, UPGRADE_PENDING};
+use wire::error::reasons::DISK_FULL;
 
 /// The most bytes of destinations in one page of `List`, so that the reply fits in a frame.
 const PAGE_BYTES_MAX: usize = 4 << 20;
@@ -111,10 +111,6 @@ fn required_id(id: &str, short_url: &str) -> Result<String> {
 fn checked_destination(cx: &Cx, given: &str) -> Result<String> {
     let bad = |why: &str| BAD_DESTINATION.because(format!("destinationURL: {why}"));
     let (text, to) = destination::parse(given).map_err(|why| bad(&why))?;
-    if text.len() > URL_MAX && !cx.is_active(sdk::Format::V4) {
-        let detail = format!("destinationURL: more than {URL_MAX} bytes are accepted once every node is upgraded");
-        return Err(UPGRADE_PENDING.refuse(detail));
-    }
     // Ports are not compared if the schemes differ, because http is often redirected to https.
     let is_here = |here: Url| {
         let by_path = to.host == here.host && to.path.starts_with(PREFIX);

@@ -5,8 +5,8 @@
 use super::commands::LINK;
 use crate::api::*;
 use futures::future::{Either, select};
+use sdk::Owner;
 use sdk::prelude::*;
-use sdk::{Format, Owner};
 use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
@@ -50,7 +50,7 @@ pub async fn check(cx: &Cx, id: &str) -> Result<()> {
     let (cache, now) = (cx.node_context().resources().get_or_default::<Cache>(), cx.node_context().now());
     let lock = || cache.0.lock().unwrap_or_else(PoisonError::into_inner);
     let (mut paused, expires) = lock().clone();
-    if (expires <= now || expires > now.plus(TRUSTED)) && cx.is_active(Format::V6) {
+    if expires <= now || expires > now.plus(TRUSTED) {
         let (reading, timeout) = (pin!(cx.call(ListPausedRequest {})), pin!(cx.sleep(READ_WAIT)));
         if let Either::Left((Ok(listed), _)) = select(reading, timeout).await {
             paused = listed.owners;

@@ -48,7 +48,7 @@ wire::api_types! {
 
     /// Get a new access token for a session. With the option `sliding_sessions`, this extends the session.
     ///
-    /// In edition 2027, a sliding session also gets a new `session_id`. Once that is used here, the old one is invalid.
+    /// A sliding session also gets a new `session_id`. Once that is used here, the old one is invalid.
     pub struct RefreshRequest {
         /// The session's id.
         #[schemars(transform = SESSION.on())]

@@ -193,7 +193,7 @@ pub enum Purpose {
     Verification,
     Reset,
     MagicLink,
-    // A reset whose code is too long to be guessed, and is not cancelled by wrong attempts. It needs format 7.
+    // A reset whose code is too long to be guessed, and is not cancelled by wrong attempts.
     LongReset,
 }
 

@@ -1,4 +1,4 @@
-//! The internal requests with which a deleted user's entity has their records deleted. They need format 7.
+//! The internal requests with which a deleted user's entity has their records deleted.
 
 use service_support_common::user_tables::ErasureAttempt;
 use wire::limits::Bound;

@@ -38,7 +38,7 @@ wire::api_types! {
         pub userinfo_endpoint: String,
         /// Whether the secret goes into the request's body, because the provider does not take Basic authentication.
         pub posts_secret: bool,
-        /// Whether the scope `profile` is asked for. This and the following fields are set only from format 5 on.
+        /// Whether the scope `profile` is asked for.
         pub profile: bool,
         /// The name of the provider's built-in preset, such as `github`, or empty.
         #[schemars(transform = TEXT.on())]
@@ -94,13 +94,13 @@ wire::api_types! {
         /// The email address in its stored form, if the provider has verified it. Otherwise it is empty.
         #[schemars(transform = TEXT.on())]
         pub email: String,
-        /// The person's name and picture. They are set only from format 5 on.
+        /// The person's name and picture.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
-        /// The provider's name. It is set only from format 5 on.
+        /// The provider's name.
         #[schemars(transform = TEXT.on())]
         pub provider: String,
-        /// Whether the provider knows who owns the address now. It is set only from format 6 on.
+        /// Whether the provider knows who owns the address now.
         pub is_authoritative: bool,
     }
 

@@ -1,10 +1,19 @@
-//! The internal requests that enforce the sign-in options of format 7. The rules of [`super::internal`] apply.
+//! The internal requests that enforce the sign-in options. The rules of [`super::internal`] apply.
 
 use wire::limits::Bound;
 
 const TEXT: Bound = Bound::bytes(0, 512);
 
 wire::api_types! {
+    /// Read the sign-in options, and whether they have ever been set.
+    pub struct StoredOptionsRequest {}
+
+    /// The account's sign-in options.
+    pub struct StoredOptions {
+        /// They are missing if they have never been set.
+        pub options: Option<super::SignInOptions>,
+    }
+
     /// Count a checked password. It fails while the user must wait, whether or not the password was right.
     pub struct CountGuessRequest {
         /// The key of the user's entity.

@@ -1,4 +1,4 @@
-//! The internal requests for sessions' lengths, guests, magic links, linking, deletion and imports. They need format 5.
+//! The internal requests for sessions' lengths, guests, magic links, linking, deletion and imports.
 //! The rules of [`super::internal`] apply.
 
 use super::import::IMPORTED_MAX;
@@ -25,9 +25,11 @@ wire::api_types! {
         pub seconds: i64,
         /// Whether the length counts from now instead of from the session's start.
         pub from_now: bool,
-        /// The greatest age of the session unless it is a guest's, or 0. It is set only from format 7 on.
+        /// The greatest age of the session unless it is a guest's, or 0.
         #[schemars(transform = Bound::any().on())]
         pub max_seconds: i64,
+        /// Whether `max_seconds` only stops extensions, and takes away no time that the session already has.
+        pub keeps_granted_time: bool,
     }
 
     /// Ask the settings to give the account's length to a session that a command has opened.
@@ -114,7 +116,7 @@ wire::api_types! {
         /// The handle of the session that the caller presented.
         #[schemars(transform = TEXT.on())]
         pub session: String,
-        /// The link's lifetime, or 0 for 15 minutes. This and the next field are set only from format 7 on.
+        /// The link's lifetime.
         #[schemars(transform = Bound::range(0, 900).on())]
         pub lifetime_secs: u32,
         /// Any text for the code that the option `before_sign_up` names, such as an invitation or a solved CAPTCHA.
@@ -176,7 +178,7 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = TEXT.on())]
         pub device: String,
-        /// Whether the password must not be removed. This and the next field are set only from format 6 on.
+        /// Whether the password must not be removed.
         pub keep_password: bool,
         /// If a password was given, the `stamp` from the `Challenge` if it matched, and empty if it was wrong.
         #[schemars(transform = TEXT.on())]
@@ -248,18 +250,18 @@ wire::api_types! {
         /// The application's own data about the user.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
-        /// Whether to fail with `not_found` if the user was imported and then deleted. It needs format 6.
+        /// Whether to fail with `not_found` if the user was imported and then deleted.
         pub skip_deleted: bool,
     }
 
-    /// Read a user's password hash for an export. It needs format 6.
+    /// Read a user's password hash for an export.
     pub struct ReadPasswordRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
         pub key: String,
     }
 
-    /// Replace a user's password hash. It needs format 6.
+    /// Replace a user's password hash.
     pub struct StorePasswordRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]

@@ -9,32 +9,37 @@ use wire::limits::Bound;
 
 const SUBJECT: Bound = given(998, "missing subject");
 const TEXT: Bound = given(16 << 10, "missing text_content");
+const ANY_SUBJECT: Bound = Bound::bytes(0, 998);
+const ANY_TEXT: Bound = Bound::bytes(0, 16 << 10);
 const RESET_CODE: Bound = given(64, "missing code");
 const ADDRESS: Bound = given(256, "missing address");
 
-/// Mail a user a link that verifies their address. The link works for 24 hours.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct SendVerificationEmailRequest {
-    /// The user's email address.
-    #[schemars(transform = EMAIL.on())]
-    pub email: String,
-    /// The mail's subject.
-    #[schemars(transform = SUBJECT.on())]
-    pub subject: String,
-    /// The plain text. `$micro_verification_link` is replaced by the link, and `$verification_token` by the token
-    /// that VerifyEmail takes. Each may occur up to five times.
-    #[schemars(transform = TEXT.on())]
-    pub text_content: String,
-    /// The URL to which the browser is sent on success. If it is empty, a line of text is shown.
-    #[schemars(transform = URL.on())]
-    pub redirect_url: String,
-    /// The URL to which the browser is sent if the link is no longer valid. If it is empty, an error is shown.
-    #[schemars(transform = URL.on())]
-    pub failure_redirect_url: String,
-    /// The sender's name.
-    #[schemars(transform = SHORT.on())]
-    pub from_name: String,
+wire::api_types! {
+    /// Mail a user a link that verifies their address. The link works for 24 hours.
+    ///
+    /// Without `subject` and `text_content`, empty fields are taken from the `verification` template. An end user's
+    /// mail always comes from the template, and goes to their own address.
+    pub struct SendVerificationEmailRequest {
+        /// The user's email address. An end user can leave it empty.
+        #[schemars(transform = ANY_EMAIL.on())]
+        pub email: String,
+        /// The mail's subject.
+        #[schemars(transform = ANY_SUBJECT.on())]
+        pub subject: String,
+        /// The plain text. `$micro_verification_link` is replaced by the link, and `$verification_token` by the token
+        /// that VerifyEmail takes. Each may occur up to five times.
+        #[schemars(transform = ANY_TEXT.on())]
+        pub text_content: String,
+        /// The URL to which the browser is sent on success. If it is empty, a line of text is shown.
+        #[schemars(transform = URL.on())]
+        pub redirect_url: String,
+        /// The URL to which the browser is sent if the link is no longer valid. If it is empty, an error is shown.
+        #[schemars(transform = URL.on())]
+        pub failure_redirect_url: String,
+        /// The sender's name.
+        #[schemars(transform = SHORT.on())]
+        pub from_name: String,
+    }
 }
 
 /// Verify an address with the token from its link. This uses up the token.
@@ -49,25 +54,28 @@ pub struct VerifyEmailRequest {
     pub token: String,
 }
 
-/// Mail a user a code for ResetPassword. This cancels any earlier code.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct SendPasswordResetEmailRequest {
-    /// The user's email address.
-    #[schemars(transform = EMAIL.on())]
-    pub email: String,
-    /// The mail's subject.
-    #[schemars(transform = SUBJECT.on())]
-    pub subject: String,
-    /// The plain text. Every `$code` is replaced by the code.
-    #[schemars(transform = TEXT.on())]
-    pub text_content: String,
-    /// The sender's name.
-    #[schemars(transform = SHORT.on())]
-    pub from_name: String,
-    /// The lifetime of the code in seconds. The default is 1800.
-    #[schemars(transform = Bound::up_to(86_400).on())]
-    pub expiration: i64,
+wire::api_types! {
+    /// Mail a user a code for ResetPassword. This cancels any earlier code.
+    ///
+    /// Without `subject` and `text_content`, empty fields are taken from the `password_reset` template. For an end user
+    /// only `email` is read, and the reply does not say whether a mail was sent.
+    pub struct SendPasswordResetEmailRequest {
+        /// The user's email address.
+        #[schemars(transform = EMAIL.on())]
+        pub email: String,
+        /// The mail's subject.
+        #[schemars(transform = ANY_SUBJECT.on())]
+        pub subject: String,
+        /// The plain text. Every `$code` is replaced by the code.
+        #[schemars(transform = ANY_TEXT.on())]
+        pub text_content: String,
+        /// The sender's name.
+        #[schemars(transform = SHORT.on())]
+        pub from_name: String,
+        /// The lifetime of the code in seconds. The default is 1800.
+        #[schemars(transform = Bound::up_to(86_400).on())]
+        pub expiration: i64,
+    }
 }
 
 /// Set a new password with a mailed code. All sessions of the user end.
@@ -77,7 +85,7 @@ pub struct ResetPasswordRequest {
     /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// The mailed code. It works once. Five wrong attempts cancel it, unless `growing_waits` is on.
+    /// The mailed code. It works once. If `growing_waits` is off, five wrong attempts cancel it.
     #[schemars(transform = RESET_CODE.on())]
     pub code: String,
     /// The new password, with at least 8 characters.
@@ -88,7 +96,7 @@ pub struct ResetPasswordRequest {
     pub confirm_password: String,
 }
 
-/// Mail a user a link to your site that logs them in once, within 15 minutes (10 in edition 2027).
+/// Mail a user a link to your site that logs them in once, within 10 minutes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendMagicLinkRequest {

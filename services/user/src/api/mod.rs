@@ -32,8 +32,8 @@ use internal_erasure::*;
 use internal_oidc::*;
 use internal_policy::*;
 use internal_sign_in::*;
+use sdk::EndUser;
 use sdk::public::Served;
-use sdk::{EndUser, Format};
 use service_support_common::user_tables::SETTINGS;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
@@ -79,53 +79,45 @@ endpoints! { user [BuiltIn, SignsIn]:
     [Grantable, RevealsCredentials, NeverEmpty("to")]
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
-    since(Format::V4) {
-        [Grantable, RevealsCredentials] sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
-        [Grantable, RevealsCredentials] sensitive Handler SignIn(SignInRequest) -> SignInResponse;
-        [Grantable, RevealsCredentials] sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
+    [Grantable, RevealsCredentials] sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
+    [Grantable, RevealsCredentials] sensitive Handler SignIn(SignInRequest) -> SignInResponse;
+    [Grantable, RevealsCredentials] sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
 
-        [ChangesDefinitions, Overwrites]
-        Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        [Grantable]
-        Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
-        extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
-        extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
+    [ChangesDefinitions, Overwrites]
+    Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    [Grantable]
+    Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
 
-        [ChangesDefinitions, Overwrites] sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
-        [Grantable]
-        Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
-        [ChangesDefinitions]
-        frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        [Grantable] Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
-        [Grantable, RevealsCredentials] sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
-    }
+    [ChangesDefinitions, Overwrites] sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+    [Grantable]
+    Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
+    [ChangesDefinitions]
+    frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    [Grantable] Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
+    [Grantable, RevealsCredentials] sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
 
-    since(Format::V5) {
-        [ChangesDefinitions, Overwrites]
-        Command SetSignInOptions(SetSignInOptionsRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        [Grantable]
-        Query GetSignInOptions(GetSignInOptionsRequest) -> GetSignInOptionsResponse, key(|_| SETTINGS.into(), "the settings");
-        [Grantable, RevealsCredentials, SignsInWithoutSecret]
-        sensitive Handler SignInAsGuest(SignInAsGuestRequest) -> SignInResponse;
-        [Grantable, SpendsMoney] sensitive Handler SendSignInLink(SendSignInLinkRequest) -> Done;
-        [Grantable, RevealsCredentials] sensitive Handler SignInWithLink(SignInWithLinkRequest) -> SignInResponse;
-        [Grantable] sensitive Handler LinkProvider(LinkProviderRequest) -> Done;
-        [Grantable]
-        Query ListLinkedProviders(ListLinkedProvidersRequest) -> ListLinkedProvidersResponse, key(|r: &ListLinkedProvidersRequest| of_id(&r.user_id), "user_id");
-        [Grantable]
-        frees settles Command UnlinkProvider(UnlinkProviderRequest) -> Done, key(|r: &UnlinkProviderRequest| of_id(&r.user_id), "user_id");
-        [Grantable, Overwrites] sensitive Handler Import(ImportRequest) -> ImportResponse;
-    }
+    [ChangesDefinitions, Overwrites]
+    Command SetSignInOptions(SetSignInOptionsRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    [Grantable]
+    Query GetSignInOptions(GetSignInOptionsRequest) -> GetSignInOptionsResponse, key(|_| SETTINGS.into(), "the settings");
+    [Grantable, RevealsCredentials, SignsInWithoutSecret]
+    sensitive Handler SignInAsGuest(SignInAsGuestRequest) -> SignInResponse;
+    [Grantable, SpendsMoney] sensitive Handler SendSignInLink(SendSignInLinkRequest) -> Done;
+    [Grantable, RevealsCredentials] sensitive Handler SignInWithLink(SignInWithLinkRequest) -> SignInResponse;
+    [Grantable] sensitive Handler LinkProvider(LinkProviderRequest) -> Done;
+    [Grantable]
+    Query ListLinkedProviders(ListLinkedProvidersRequest) -> ListLinkedProvidersResponse, key(|r: &ListLinkedProvidersRequest| of_id(&r.user_id), "user_id");
+    [Grantable]
+    frees settles Command UnlinkProvider(UnlinkProviderRequest) -> Done, key(|r: &UnlinkProviderRequest| of_id(&r.user_id), "user_id");
+    [Grantable, Overwrites] sensitive Handler Import(ImportRequest) -> ImportResponse;
 
-    since(Format::V6) {
-        // The node allows this only with the scope `admin`.
-        // Only `admin` could read password hashes before this endpoint existed, so no older token gains that right.
-        [NeedsAdmin, RevealsCredentials]
-        sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
-        internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
-        [Grantable, Overwrites] sensitive Handler SetPassword(SetPasswordRequest) -> Done;
-        internal sensitive Command StorePassword(StorePasswordRequest) -> Done, key key;
-    }
+    // The node allows this only with the scope `admin`.
+    // Only `admin` could read password hashes before this endpoint existed, so no older token gains that right.
+    [NeedsAdmin, RevealsCredentials]
+    sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
+    internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
+    [Grantable, Overwrites] sensitive Handler SetPassword(SetPasswordRequest) -> Done;
+    internal sensitive Command StorePassword(StorePasswordRequest) -> Done, key key;
 
     internal sensitive Command Draw(DrawRequest) -> Drawn, key new;
     internal settles Command Insert(InsertRequest) -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
@@ -141,51 +133,46 @@ endpoints! { user [BuiltIn, SignsIn]:
     internal sensitive Command Posted(PostedRequest) -> Done, key key;
     internal sensitive Command Keep(KeepRequest) -> Done, key(|_| OUTBOX.into(), "the outbox");
     internal sensitive Command Click(ClickRequest) -> Served, key(|r: &ClickRequest| of_token(&r.token), "the token's user");
-    since(Format::V4) {
-        internal Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
-        internal sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
-        internal sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
-        internal sensitive Command SaveProvider(SaveProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal sensitive Query CheckState(CheckStateRequest) -> Started, key(|_| SETTINGS.into(), "the settings");
-        internal Query Recall(RecallRequest) -> Identity, key attempt;
-        internal Command Remember(RememberRequest) -> Drawn, key attempt;
-        internal Command Resolve(ResolveRequest) -> Found, key name;
-        internal settles Command InsertVerified(InsertVerifiedRequest) -> Done, key(|r: &InsertVerifiedRequest| of_id(&r.id), "id");
-        internal settles Command Link(LinkRequest) -> Done, key key;
-        internal sensitive Command AdmitIdentity(AdmitIdentityRequest) -> Admitted, key key;
-    }
-    since(Format::V5) {
-        internal sensitive Command Prove(ProveRequest) -> Done, key(|r: &ProveRequest| of_token(&r.token), "the token's user");
-        internal Command SetSessionEnd(SetSessionEndRequest) -> Done, key key;
-        internal Command SessionOpened(SessionOpenedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal settles Command InsertGuest(InsertGuestRequest) -> Done, key(|r: &InsertGuestRequest| of_id(&r.id), "id");
-        internal sensitive Command AdmitGuest(AdmitGuestRequest) -> LoginResponse, key key;
-        internal settles Command UpgradeGuest(UpgradeGuestRequest) -> Verdict, key key;
-        internal Command ExpireGuest(ExpireGuestRequest) -> Done, key key;
-        internal frees settles Command DeleteSelf(DeleteSelfRequest) -> Done, key key;
-        internal frees Command UserDeleted(UserDeletedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal sensitive Command IssueLink(IssueLinkRequest) -> Issued, key name;
-        internal Command CheckLink(CheckLinkRequest) -> CheckedLink, key name;
-        internal Command SpendLink(SpendLinkRequest) -> Done, key name;
-        internal sensitive Command AdmitByLink(AdmitByLinkRequest) -> Admitted, key key;
-        internal settles Command LinkToSession(LinkToSessionRequest) -> Done, key key;
-        internal sensitive Query Callback(CallbackRequest) -> Served, key(|_| SETTINGS.into(), "the settings");
-        internal Command DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
-        internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
-    }
-    since(Format::V7) {
-        internal Command CountGuess(CountGuessRequest) -> Done, key key;
-        internal Query ReadFactors(ReadFactorsRequest) -> Factors, key key;
-        internal Command Restrict(RestrictRequest) -> Done, key key;
-        internal sensitive Command ConfirmTotp(ConfirmTotpRequest) -> VerifyResponse, key key;
-        internal sensitive Query IsCurrentId(IsCurrentIdRequest) -> Verdict, key(|r: &IsCurrentIdRequest| of_token(&r.session_id), "the session's user");
-        internal frees sensitive Command AdoptId(AdoptIdRequest) -> Verdict, key(|r: &AdoptIdRequest| of_token(&r.session_id), "the session's user");
-        internal frees Command UserCreated(UserCreatedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal frees Command ListFollowers(ListFollowersRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal frees Command FollowersListed(FollowersListedRequest) -> Done, key(|r: &FollowersListedRequest| r.attempt.key.clone(), "the user");
-        internal frees Command RetryErasure(RetryErasureRequest) -> Done, key(|r: &RetryErasureRequest| r.attempt.key.clone(), "the user");
-        internal frees Command CheckRecord(CheckRecordRequest) -> Done, key(|r: &CheckRecordRequest| of_id(&r.id), "id");
-    }
+    internal Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
+    internal sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
+    internal sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
+    internal sensitive Command SaveProvider(SaveProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal sensitive Query CheckState(CheckStateRequest) -> Started, key(|_| SETTINGS.into(), "the settings");
+    internal Query Recall(RecallRequest) -> Identity, key attempt;
+    internal Command Remember(RememberRequest) -> Drawn, key attempt;
+    internal Command Resolve(ResolveRequest) -> Found, key name;
+    internal settles Command InsertVerified(InsertVerifiedRequest) -> Done, key(|r: &InsertVerifiedRequest| of_id(&r.id), "id");
+    internal settles Command Link(LinkRequest) -> Done, key key;
+    internal sensitive Command AdmitIdentity(AdmitIdentityRequest) -> Admitted, key key;
+    internal sensitive Command Prove(ProveRequest) -> Done, key(|r: &ProveRequest| of_token(&r.token), "the token's user");
+    internal Command SetSessionEnd(SetSessionEndRequest) -> Done, key key;
+    internal Command SessionOpened(SessionOpenedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal settles Command InsertGuest(InsertGuestRequest) -> Done, key(|r: &InsertGuestRequest| of_id(&r.id), "id");
+    internal sensitive Command AdmitGuest(AdmitGuestRequest) -> LoginResponse, key key;
+    internal settles Command UpgradeGuest(UpgradeGuestRequest) -> Verdict, key key;
+    internal Command ExpireGuest(ExpireGuestRequest) -> Done, key key;
+    internal frees settles Command DeleteSelf(DeleteSelfRequest) -> Done, key key;
+    internal frees Command UserDeleted(UserDeletedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal sensitive Command IssueLink(IssueLinkRequest) -> Issued, key name;
+    internal Command CheckLink(CheckLinkRequest) -> CheckedLink, key name;
+    internal Command SpendLink(SpendLinkRequest) -> Done, key name;
+    internal sensitive Command AdmitByLink(AdmitByLinkRequest) -> Admitted, key key;
+    internal settles Command LinkToSession(LinkToSessionRequest) -> Done, key key;
+    internal sensitive Query Callback(CallbackRequest) -> Served, key(|_| SETTINGS.into(), "the settings");
+    internal Command DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
+    internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
+    internal Command CountGuess(CountGuessRequest) -> Done, key key;
+    internal Query ReadFactors(ReadFactorsRequest) -> Factors, key key;
+    internal Query StoredOptions(StoredOptionsRequest) -> StoredOptions, key(|_| SETTINGS.into(), "the settings");
+    internal Command Restrict(RestrictRequest) -> Done, key key;
+    internal sensitive Command ConfirmTotp(ConfirmTotpRequest) -> VerifyResponse, key key;
+    internal sensitive Query IsCurrentId(IsCurrentIdRequest) -> Verdict, key(|r: &IsCurrentIdRequest| of_token(&r.session_id), "the session's user");
+    internal frees sensitive Command AdoptId(AdoptIdRequest) -> Verdict, key(|r: &AdoptIdRequest| of_token(&r.session_id), "the session's user");
+    internal frees Command UserCreated(UserCreatedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal frees Command ListFollowers(ListFollowersRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal frees Command FollowersListed(FollowersListedRequest) -> Done, key(|r: &FollowersListedRequest| r.attempt.key.clone(), "the user");
+    internal frees Command RetryErasure(RetryErasureRequest) -> Done, key(|r: &RetryErasureRequest| r.attempt.key.clone(), "the user");
+    internal frees Command CheckRecord(CheckRecordRequest) -> Done, key(|r: &CheckRecordRequest| of_id(&r.id), "id");
 }
 
 const OUTBOX: &str = "outbox";

@@ -7,13 +7,13 @@ use wire::limits::Bound;
 
 const URLS: Bound = Bound::items(0, 16).each(&URL);
 const SESSION_SECONDS: Bound = Bound::range(300, 365 * 86_400).or_zero("seven days");
-const MAX_SESSION_SECONDS: Bound = Bound::range(300, 3650 * 86_400).or_zero("the edition's default");
+const MAX_SESSION_SECONDS: Bound = Bound::range(300, 3650 * 86_400).or_zero("30 days");
 const PASSWORD_LENGTH: Bound = Bound::range(8, 64).or_zero("8 characters");
 const WORDS: Bound = Bound::items(0, 100).each(&Bound::chars(0, 64));
 const IDENTITY: Bound = given(64, "missing id");
 
 wire::api_types! {
-    /// What end users may do, and how long their sessions last. Without an edition, everything is off by default.
+    /// What end users may do, and how long their sessions last.
     pub struct SignInOptions {
         /// Whether visitors may call SignInAsGuest. Access rules treat a guest as a user who is signed in.
         pub guests: bool,
@@ -32,10 +32,12 @@ wire::api_types! {
         pub session_seconds: i64,
         /// Whether Refresh restarts the session's lifetime, so that a session expires only when it is not used.
         pub sliding_sessions: bool,
-        /// The edition, 2026 or 2027, which selects the defaults. 0 keeps the stored one, and is returned for 2026.
-        #[schemars(transform = Bound::range(0, 9999).on())]
-        pub edition: i32,
-        /// Whether a new password is refused if it is common or resembles the user's name. Edition 2027 turns it on.
+        /// Unused. It keeps the place of a field that stored rows have.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved: i32,
+        /// Whether a new password is refused if it is common or resembles the user's name. The default is true. Until an
+        /// account has set its options, that default applies only to end users.
         pub refuse_common_passwords: Option<bool>,
         /// The fewest characters of a new password.
         #[schemars(transform = PASSWORD_LENGTH.on())]
@@ -44,12 +46,12 @@ wire::api_types! {
         #[schemars(transform = WORDS.on())]
         pub forbidden_password_words: Vec<String>,
         /// Whether five wrong passwords in a row cause a wait of 30 seconds, which doubles with each further one up to an
-        /// hour. Otherwise five are allowed in every minute. Edition 2027 turns it on.
+        /// hour. Otherwise five are allowed in every minute. The default is true.
         pub growing_waits: Option<bool>,
         /// Whether a user must set up an authenticator app before their session works outside this service.
         pub require_second_factor: bool,
-        /// The age in seconds at which even a sliding session ends, unless it is a guest's. Edition 2026 has no default.
-        /// That of 2027 is 30 days, or `session_seconds` if that is longer.
+        /// The age in seconds at which even a sliding session ends, unless it is a guest's. The default is
+        /// 30 days, or `session_seconds` if that is longer.
         #[schemars(transform = MAX_SESSION_SECONDS.on())]
         pub max_session_seconds: i64,
         /// A function, or an endpoint such as `shop-api.CheckSignUp`, that must return `{"allow":true}` for each new user.
@@ -62,7 +64,7 @@ wire::api_types! {
 
     /// Replace all sign-in options of the account.
     pub struct SetSignInOptionsRequest {
-        /// The options. Those that are left out return to their defaults, except for `edition`.
+        /// The options. Those that are left out return to their defaults.
         pub options: SignInOptions,
     }
 
@@ -87,7 +89,7 @@ wire::api_types! {
 
     /// Mail a link that signs its recipient in or up. It needs the option `magic_link_urls`.
     ///
-    /// The link works once, within 15 minutes, or 10 in edition 2027. The text comes from the `magic_link` template.
+    /// The link works once, within 10 minutes. The text comes from the `magic_link` template.
     pub struct SendSignInLinkRequest {
         /// The email address. It need not belong to a user yet.
         #[schemars(transform = EMAIL.on())]
@@ -106,7 +108,7 @@ wire::api_types! {
     /// Sign in with the token of a link from SendSignInLink. If the address has no user, this creates one.
     ///
     /// If the user has not proved their address yet, their password, providers and other sessions are removed, because
-    /// somebody else may have signed up with the address. In edition 2027, removing a password needs `remove_password`.
+    /// somebody else may have signed up with the address. Removing a password needs `remove_password`.
     pub struct SignInWithLinkRequest {
         /// The text after `#sign_in=` in the link.
         #[schemars(transform = TOKEN.on())]
@@ -121,12 +123,13 @@ wire::api_types! {
         /// keeps that password.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
-        /// Whether to fail with `password_needed` instead of removing a password. The link then stays valid.
+        /// Whether to keep a password even if `remove_password` is set.
         pub keep_password: bool,
         /// The user's password, with which nothing is removed. It implies `keep_password`.
         #[schemars(transform = SHORT.on())]
         pub password: String,
-        /// Whether the link may remove a password in edition 2027, where `keep_password` is otherwise implied.
+        /// Whether the link may remove a password. Otherwise the call fails with `password_needed`, and the link stays
+        /// valid.
         pub remove_password: bool,
         /// A text that replaces the `proof` of SendSignInLink.
         #[schemars(transform = PROOF.on())]

@@ -4,16 +4,15 @@
 //! session and `TOKEN` is the id of the token under which the user signed in, in Base64. It is valid until it expires
 //! or its session ends. The handle does not reveal the session's id, so an access token cannot renew itself.
 
-use super::policy::Policy;
 use super::sign_up_hook::{self, Applicant};
 use super::{accounts, credentials, email, keys, options, passwords, proof_state, sessions, signatures, users};
 use super::{session_ids, session_rules, strength};
 use crate::api::{entity_keys::of_token, internal::*, internal_sign_in::*, *};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
+use sdk::EndUser;
 use sdk::end_user::{self, ACCESS_EXPIRED, AuthenticateRequest};
 use sdk::prelude::*;
-use sdk::{EndUser, Format};
 use service_support_common::inner;
 
 const LIFETIME_SECS: i64 = 15 * 60;
@@ -61,7 +60,7 @@ pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<Sig
         granted = grant_for(&cx, caller, req.session_id).await?;
     }
     // A guest keeps their id, because ending their session by mistake would lose their data.
-    if Policy::of(&options).rotates_session_ids && !users::is_guest(&granted.user) {
+    if options.sliding_sessions && !users::is_guest(&granted.user) {
         granted.session_id = session_ids::successor(&granted.session_id, &session_rules::nonce(&cx));
     }
     Ok(granted)
@@ -156,7 +155,7 @@ fn not_valid() -> Error {
 /// The call has a request id of its own. A handler's calls are deduplicated by their position in its sequence of calls,
 /// and this optional call must not shift the others.
 pub async fn try_upgrade(cx: &Cx, session_id: &str, new_id: &str, req: UpgradeGuestRequest) -> Result<Option<String>> {
-    if session_id.is_empty() || !cx.is_active(Format::V5) {
+    if session_id.is_empty() {
         return Ok(None);
     }
     let (key, cx) = (of_token(session_id), cx.under(&format!(" upgrade {new_id}")));

@@ -1,5 +1,6 @@
 //! The endpoints that create, read, change and delete a user's account.
 
+use super::options::Sender;
 use super::reservations::{Change, Pending, UserNames, abandon, apply, begin};
 use super::sign_up_hook::{self, Applicant};
 use super::users::{self, ACCOUNT, BY_ID, named, names_of, need, now_secs, save};
@@ -41,7 +42,7 @@ pub fn check_own_profile(profile: &BTreeMap<String, String>) -> Result<()> {
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<AccountResponse> {
     let (username, email) = (keys::username(&req.username)?, email::parse_new(&req.email)?);
     passwords::check_first(&req.password, &req.password_hash)?;
-    let options = options::load_unnumbered(&cx).await?;
+    let options = options::load_for_password(&cx, Sender::Server).await?;
     if req.password_hash.is_empty() {
         strength::check(&options, "password", &req.password, &[&email, &username])?;
     }
@@ -62,7 +63,7 @@ pub fn insert(tx: &mut Tx, req: InsertRequest) -> Result<AccountResponse> {
         return Err(ID_TAKEN.because("user id already exists"));
     }
     let InsertRequest { id, username, email, profile, hash } = req;
-    let (email, created) = (email::for_storage(tx, email), now_secs(tx));
+    let created = now_secs(tx);
     let account = Account { id, username, email, created, updated: created, profile, ..Account::default() };
     begin(tx, Pending::SignUp { account: account.clone(), hash })?;
     Ok(AccountResponse { account })
@@ -95,11 +96,8 @@ pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Done> {
     // Apply the stricter validation of `parse_new` only if the address changes.
     let email = email.filter(|email| email::key(email) != email::key(&account.email));
     let email = email.as_deref().map(email::parse_new).transpose()?;
-    let change = Change {
-        email: email.map(|email| email::for_storage(tx, email)),
-        username: username.filter(|username| *username != account.username),
-        profile: req.profile,
-    };
+    let change =
+        Change { email, username: username.filter(|username| *username != account.username), profile: req.profile };
     match change {
         Change { email: None, username: None, .. } => apply(tx, change)?,
         _ => begin(tx, Pending::Change(change))?,
@@ -127,9 +125,7 @@ pub fn remove(tx: &mut Tx) -> Result<Done> {
         names::give_up::<UserNames>(tx, &name)?;
     }
     unlinking::unlink_all(tx)?;
-    if tx.is_active(sdk::Format::V5) {
-        tx.send(UserDeletedRequest { id: account.id.clone() })?.or_parked();
-    }
+    tx.send(UserDeletedRequest { id: account.id.clone() })?.or_parked();
     imported::delete_rows(tx)?;
     erasure::begin(tx, &account.id)?;
     changes::publish(tx, Event::Delete, &account)?;

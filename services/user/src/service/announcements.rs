@@ -8,10 +8,7 @@ use sdk::prelude::*;
 use service_event::PublishRequest;
 
 pub fn signed_up(tx: &mut Tx, account: &Account) -> Result<()> {
-    // Gate: the announcement of new users.
-    if tx.is_active(sdk::Format::V7) {
-        tx.send(UserCreatedRequest { id: account.id.clone(), is_guest: users::is_guest(account) })?.or_parked();
-    }
+    tx.send(UserCreatedRequest { id: account.id.clone(), is_guest: users::is_guest(account) })?.or_parked();
     Ok(())
 }
 

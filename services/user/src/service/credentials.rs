@@ -7,7 +7,7 @@ use sdk::prelude::*;
 use std::time::Duration;
 
 pub static PASSWORD: Row<Password> = Row::new("password");
-/// The handle of the session whose magic link removed the password. The row is written from format 6 on.
+/// The handle of the session whose magic link removed the password.
 pub static REMOVED_BY: Row<String> = Row::new("password_removed_by").expiring();
 /// The limit on failed logins. It also applies to unknown names, because it would otherwise reveal which users exist.
 pub static FAILURES: Rate = Rate {

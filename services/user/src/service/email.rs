@@ -7,7 +7,7 @@
 use super::keys::{is_word, normalize};
 use crate::api::{BAD_EMAIL, MISSING_FIELD};
 use idna::AsciiDenyList;
-use sdk::{Error, Format, Read, Result};
+use sdk::{Error, Read, Result};
 
 /// The prefix of the entity keys of addresses.
 pub const KEY_PREFIX: &str = "email:";
@@ -69,12 +69,6 @@ pub fn parse_existing(given: &str) -> Result<String> {
         && (top.bytes().all(|byte| byte.is_ascii_alphabetic()) || (top.starts_with("xn--") && is_word(top, "-")));
     let stored = if given.trim().is_ascii() { ascii } else { unicode(&ascii) };
     if is_valid && stored.len() <= STORED_BYTES_MAX { Ok(stored) } else { Err(wrong_format()) }
-}
-
-/// Returns the form to write into an account. Nodes that predate format 4 derive the key from the stored text without
-/// converting it, so until that format is active they must find the ASCII form there.
-pub fn for_storage(rows: &impl Read, address: String) -> String {
-    if rows.is_active(Format::V4) { address } else { ascii(&address) }
 }
 
 fn wrong_format() -> Error {

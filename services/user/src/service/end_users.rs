@@ -1,6 +1,6 @@
 //! The endpoints that an end user may call for their own account. All other endpoints are closed to end users.
 
-use super::policy::Policy;
+use super::options::Sender;
 use super::{access, accounts, email, guests, links, oidc, options, passwords, sessions, visitor_mail};
 use super::{keys, second_factor};
 use crate::api::internal_policy::ConfirmTotpRequest;
@@ -23,7 +23,7 @@ pub fn open(service: Service) -> Service {
         // Anybody may make these calls, because each request contains a secret that proves which account it belongs to.
         .user_handler(Anybody, forward::<LogoutRequest>)
         .user_handler(Anybody, verify_email)
-        .user_handler(Anybody, |cx, _, req: ResetPasswordRequest| passwords::reset_password(cx, req))
+        .user_handler(Anybody, |cx, _, req: ResetPasswordRequest| passwords::reset_password(cx, Sender::EndUser, req))
         .user_handler(SignedIn, read)
         .user_handler(SignedIn, update)
         .user_handler(SignedIn, update_password)
@@ -88,21 +88,21 @@ async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<Done> {
 
 async fn update_password(cx: Cx, user: EndUser, req: UpdatePasswordRequest) -> Result<Done> {
     check_self(&user, &req.user_id)?;
-    passwords::update_password(cx, req).await
+    passwords::update_password(cx, Sender::EndUser, req).await
 }
 
-async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEmailV2Request) -> Result<Done> {
+async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEmailRequest) -> Result<Done> {
     if !is_own_email(&user, &req.email) {
         return Err(not_own());
     }
-    let own = SendVerificationEmailV2Request::default().email(user.email.clone());
+    let own = SendVerificationEmailRequest::default().email(user.email.clone());
     visitor_mail::send(cx, user, own).await
 }
 
 async fn verify_email(cx: Cx, user: EndUser, req: VerifyEmailRequest) -> Result<Done> {
     let token = req.token.clone();
     inner::call(&cx, req).await?;
-    if user.is_signed_in() && cx.is_active(sdk::Format::V5) {
+    if user.is_signed_in() {
         inner::call(&cx, ProveRequest { token, session: user.session }).await?;
     }
     Ok(Done {})
@@ -118,16 +118,12 @@ async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) 
 /// one, even after a password reset. Only a proved address prevents that, because a mail scanner can verify one.
 async fn enroll_totp(cx: Cx, user: EndUser, req: EnrollTotpRequest) -> Result<EnrollResponse> {
     check_self(&user, &req.user_id)?;
-    if Policy::of(&options::load_unnumbered(&cx).await?).enrolment_needs_proof {
-        // `user` can be two seconds old, and a page enrols straight after the proof.
-        if !second_factor::factors(&cx, keys::of_id(&user.id)).await?.is_proved {
-            return Err(EMAIL_NOT_VERIFIED.because(
-                "prove the email address before adding an authenticator app: pass a mailed token to VerifyEmail with \
-                 the user's access token",
-            ));
-        }
-    } else if !user.verified {
-        return Err(EMAIL_NOT_VERIFIED.because("verify the email address before adding an authenticator app"));
+    // `user` can be two seconds old, and a page enrols straight after the proof.
+    if !second_factor::factors(&cx, keys::of_id(&user.id)).await?.is_proved {
+        return Err(EMAIL_NOT_VERIFIED.because(
+            "prove the email address before adding an authenticator app: pass a mailed token to VerifyEmail with \
+             the user's access token",
+        ));
     }
     check_recent(&cx, &user).await?;
     inner::call(&cx, req).await

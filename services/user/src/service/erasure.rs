@@ -25,8 +25,7 @@ pub struct Waiting {
 
 /// Begins the work for a user whose rows have just been deleted.
 pub fn begin(tx: &mut Tx, id: &str) -> Result<()> {
-    // Gate: the deletion of a deleted user's records.
-    if tx.is_active(sdk::Format::V7) { ask(tx, id, LIST) } else { Ok(()) }
+    ask(tx, id, LIST)
 }
 
 /// Refuses a new user, who would inherit the records of the deleted one, or lose their own to its deletion.

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const CLOCK_SKEW_SECS: i64 = 86_400;
 
 pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
-    let skip_deleted = req.skip_deleted && cx.is_active(sdk::Format::V6);
+    let skip_deleted = req.skip_deleted;
     let name = |user: &ImportedUser| if is_guest(user) { keys::digest(user.id.trim()) } else { digest(&user.email) };
     let addresses = req.users.iter().map(name).collect();
     let DerivedIds { ids } = inner::call(&cx, DeriveIdsRequest { addresses }).await?;

@@ -24,5 +24,5 @@ pub fn mark(tx: &mut Tx, account: &Account) -> Result<()> {
 pub fn delete_rows(tx: &mut Tx) -> Result<()> {
     let was_imported = tx.get(&IMPORTED)?.is_some() || tx.get(&DELETED)?.is_some();
     tx.delete_all()?;
-    if was_imported && tx.is_active(sdk::Format::V6) { tx.put(&DELETED, &()) } else { Ok(()) }
+    if was_imported { tx.put(&DELETED, &()) } else { Ok(()) }
 }

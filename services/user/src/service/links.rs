@@ -5,7 +5,7 @@
 
 use super::identity_rows::FINISHED;
 use super::mails::{self, MAILS};
-use super::policy::{LINK_SECS_2026, Policy};
+use super::policy::LINK_SECS;
 use super::proof_state::{self, Proof};
 use super::provider::MailProvider;
 use super::session_rules;
@@ -15,27 +15,25 @@ use super::{access, credentials, email, keys, options, passwords, proof, second_
 use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
+use sdk::EndUser;
 use sdk::prelude::*;
-use sdk::{EndUser, Format};
 use service_otp::draw;
 use service_support_common::inner;
 use std::time::Duration;
-use wire::error::reasons::UPGRADE_PENDING;
 
-const LIFETIME_MAX: Duration = Duration::from_secs(LINK_SECS_2026 as u64);
+/// The longest lifetime of a stored link. Before format 8, links could last this long.
+const LIFETIME_MAX: Duration = Duration::from_secs(15 * 60);
 const SECRET_CHARS: usize = 43;
 
 pub async fn send(cx: Cx, provider: &MailProvider, req: SendSignInLinkRequest) -> Result<Done> {
     let options = enabled_options(&cx).await?;
-    let link_secs = Policy::of(&options).link_secs;
     let page = options.magic_link_urls.iter().find(|page| req.redirect_url.is_empty() || **page == req.redirect_url);
     let page = page.ok_or_else(|| BAD_REDIRECT_URL.because("redirect_url: must equal one of the magic_link_urls"))?;
     let (to, destination) = (email::parse_new(&req.email)?, provider.destination(&cx)?);
-    let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx, link_secs).await?;
+    let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx).await?;
     let (name, session) = (email::key(&to), keys::digest(&req.session_id));
-    let lifetime_secs = if link_secs == LINK_SECS_2026 { 0 } else { link_secs };
     let proof = if options.before_sign_up.is_empty() { String::new() } else { req.proof };
-    let issue = IssueLinkRequest { name: name.clone(), email: to.clone(), session, lifetime_secs, proof };
+    let issue = IssueLinkRequest { name: name.clone(), email: to.clone(), session, lifetime_secs: LINK_SECS, proof };
     let issued = inner::call(&cx, issue).await?;
     let fill = |text: &str, token: &str| text.replace(mails::LINK, &format!("{page}#sign_in={token}"));
     mails::deliver(&cx, destination, Mail { to, from_name, subject, text, ..Mail::default() }, name, issued, &fill)
@@ -53,7 +51,7 @@ pub fn issue(tx: &mut Tx, req: IssueLinkRequest) -> Result<Issued> {
     let secret = draw::code(tx, keys::ALPHANUMERIC, SECRET_CHARS);
     let token = format!("{}.{secret}", BASE64.encode(email::ascii(&req.email)));
     let link = Link { email: req.email, session: req.session };
-    let lifetime = if req.lifetime_secs == 0 { LIFETIME_MAX } else { Duration::from_secs(req.lifetime_secs.into()) };
+    let lifetime = Duration::from_secs(req.lifetime_secs.into());
     let (digest, end) = (keys::digest(&token), tx.now().plus(lifetime));
     tx.put_at_until(&LINKS, &digest, &link, end)?;
     if !req.proof.is_empty() {
@@ -64,12 +62,8 @@ pub fn issue(tx: &mut Tx, req: IssueLinkRequest) -> Result<Issued> {
 
 pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInWithLinkRequest) -> Result<SignInResponse> {
     let options = enabled_options(&cx).await?;
-    let keeps_by_default = Policy::of(&options).links_keep_passwords && !req.remove_password;
-    let keep_password = req.keep_password || !req.password.is_empty() || keeps_by_default;
+    let keep_password = req.keep_password || !req.password.is_empty() || !req.remove_password;
     let SignInWithLinkRequest { token, totp_code: code, device, session_id, password, proof, .. } = req;
-    if keep_password && !cx.is_active(Format::V6) {
-        return Err(UPGRADE_PENDING.refuse("keep_password and password work once every node has been upgraded"));
-    }
     let name = email::key(&address_of(&token).ok_or_else(not_valid)?);
     let session_id = session_rules::present(&cx, &session_id).await?;
     let (link, session) = (keys::digest(&token), keys::digest(&session_id));
@@ -160,7 +154,7 @@ pub fn admit(tx: &mut Tx, req: AdmitByLinkRequest) -> Result<Admitted> {
         tokens::mark_verified(tx)?;
     }
     let session = sessions::open(tx, account.id, req.device, String::new())?;
-    if removes_password && tx.is_active(Format::V6) {
+    if removes_password {
         tx.put_until(&credentials::REMOVED_BY, &keys::digest(&session.id), sessions::time(session.expires))?;
     }
     Ok(Admitted { session: Some(session), ..Admitted::default() })

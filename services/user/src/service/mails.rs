@@ -6,7 +6,7 @@
 //! node failed before recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
-use super::policy::Policy;
+use super::policy::{LINK_SECS, Policy};
 use super::provider::{self, Destination, MailProvider};
 use super::{email, options, second_factor, tokens};
 use crate::api::{internal::*, internal_sign_in::IssueLinkRequest, *};
@@ -79,7 +79,7 @@ pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkReque
             return Err(second_factor::required());
         }
     }
-    send(&cx, provider, mail, token_for(Purpose::MagicLink, Policy::of(&options).link_secs), &fill).await
+    send(&cx, provider, mail, token_for(Purpose::MagicLink, LINK_SECS), &fill).await
 }
 
 fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {
@@ -140,7 +140,7 @@ pub async fn deliver(
         Err(error) if !error.is(&MAIL_NOT_SENT) => return Err(error),
         sent => sent,
     };
-    if sent.is_err() && cx.is_active(sdk::Format::V4) {
+    if sent.is_err() {
         // Subtract the mail from the rate limit's count. This call has the same position in the call sequence of every
         // retry, so it takes effect at most once. If it fails, the mail still counts towards the limit, and the
         // provider's error is returned because it is more useful to the caller.

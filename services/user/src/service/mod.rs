@@ -48,11 +48,11 @@ pub use provider::MailProvider;
 
 use crate::api::internal::ClickRequest;
 use crate::api::*;
+use options::Sender;
 use sdk::end_user::SECOND_FACTOR_REQUIRED;
 use sdk::{EndUser, Reason, Service};
 use service_otp::apps;
 use service_support_common::changes;
-use wire::edition::BAD_EDITION;
 
 /// Returns the `user` service, with the outbox as its mail provider.
 pub fn service() -> Service {
@@ -78,7 +78,7 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .gather(accounts::list())
         .command(accounts::suspend)
         .stream(accounts::events)
-        .handler(passwords::update_password)
+        .handler(|cx, req: UpdatePasswordRequest| passwords::update_password(cx, Sender::Server, req))
         .handler(passwords::login)
         .command(sessions::logout)
         .command(sessions::logout_all)
@@ -88,10 +88,10 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .command(second_factor::enroll)
         .command(second_factor::verify)
         .command(second_factor::disable)
-        .handler(move |cx, req: SendVerificationEmailRequest| mails::verification(cx, provider, req))
+        .handler(move |cx, req: SendVerificationEmailRequest| templates::verification(cx, provider, req))
         .command(redemption::verify_email)
-        .handler(move |cx, req: SendPasswordResetEmailRequest| mails::password_reset(cx, provider, req))
-        .handler(passwords::reset_password)
+        .handler(move |cx, req: SendPasswordResetEmailRequest| templates::password_reset(cx, provider, req))
+        .handler(|cx, req: ResetPasswordRequest| passwords::reset_password(cx, Sender::Server, req))
         .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
         .command(redemption::verify_token)
         .command(provider::outbox)
@@ -102,8 +102,6 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req))
         .command(templates::set)
         .query(templates::list)
-        .handler(move |cx, req: SendVerificationEmailV2Request| templates::verification(cx, provider, req))
-        .handler(move |cx, req: SendPasswordResetEmailV2Request| templates::password_reset(cx, provider, req))
         .handler(oidc::providers::set)
         .query(oidc::providers::list)
         .command(oidc::providers::delete)
@@ -216,6 +214,7 @@ fn internal(service: Service) -> Service {
         .command(import::insert)
         .command(waits::count)
         .query(second_factor::read_factors)
+        .query(options::stored)
         .command(second_factor::restrict)
         .command(second_factor::confirm)
         .query(sessions::is_current_id)
@@ -296,8 +295,6 @@ fn refusals(service: Service) -> Service {
             SECOND_FACTOR_REQUIRED,
         ])
         .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
-        .refuses::<SendVerificationEmailV2Request>(NO_MAIL)
-        .refuses::<SendPasswordResetEmailV2Request>(NO_MAIL)
         .refuses::<SetMailTemplateRequest>(&[MISSING_FIELD, BAD_MAIL])
         .refuses::<ListMailTemplatesRequest>(&[])
 }
@@ -350,7 +347,7 @@ fn sign_in_refusals(service: Service) -> Service {
 
 fn optional_refusals(service: Service) -> Service {
     service
-        .refuses::<SetSignInOptionsRequest>(&[BAD_OPTION, BAD_EDITION])
+        .refuses::<SetSignInOptionsRequest>(&[BAD_OPTION])
         .refuses::<GetSignInOptionsRequest>(&[])
         .refuses::<SignInAsGuestRequest>(&[NOT_ENABLED, SESSION_ENDED, SIGN_UP_REFUSED, SIGN_UP_CHECK_FAILED])
         .refuses::<SendSignInLinkRequest>(&[

@@ -1,13 +1,10 @@
 //! The account's sign-in options, which are stored in the entity `settings`.
 
 use super::sign_up_hook;
-use crate::api::*;
-use sdk::Format;
+use crate::api::{internal_policy::*, *};
 use sdk::fetch::{Host, Url};
 use sdk::prelude::*;
 use service_support_common::inner;
-use wire::Edition;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// A shorter forbidden word would occur in too many good passwords.
 const WORD_CHARS_MIN: usize = 3;
@@ -16,20 +13,9 @@ pub static OPTIONS: Row<SignInOptions> = Row::new("sign_in_options");
 
 pub fn set(tx: &mut Tx, SetSignInOptionsRequest { mut options }: SetSignInOptionsRequest) -> Result<Done> {
     check(&options)?;
-    options.edition = match Edition::given(options.edition)? {
-        None => tx.get_or_default(&OPTIONS)?.edition,
-        Some(Edition::E2026) => 0,
-        Some(edition) => edition.year(),
-    };
-    // Gate: the sign-in options from `edition` on.
-    if options != known_to_format_6(&options) && !tx.is_active(Format::V7) {
-        return Err(UPGRADE_PENDING.refuse("some of these sign-in options work only once every node has been upgraded"));
-    }
-    if options == SignInOptions::default() {
-        tx.delete(&OPTIONS)?
-    } else {
-        tx.put(&OPTIONS, &options)?
-    }
+    options.reserved = 0;
+    // Default options are stored too, because an account that has options is protected from common passwords.
+    tx.put(&OPTIONS, &options)?;
     Ok(Done {})
 }
 
@@ -52,33 +38,35 @@ fn check(options: &SignInOptions) -> Result<()> {
     Err(BAD_OPTION.because(mistake))
 }
 
-fn known_to_format_6(options: &SignInOptions) -> SignInOptions {
-    SignInOptions {
-        guests: options.guests,
-        magic_link_urls: options.magic_link_urls.clone(),
-        linking: options.linking,
-        self_deletion: options.self_deletion,
-        deletion_topic: options.deletion_topic.clone(),
-        session_seconds: options.session_seconds,
-        sliding_sessions: options.sliding_sessions,
-        ..SignInOptions::default()
-    }
-}
-
 pub fn get(view: &View, _: GetSignInOptionsRequest) -> Result<GetSignInOptionsResponse> {
     Ok(GetSignInOptionsResponse { options: view.get_or_default(&OPTIONS)? })
 }
 
+pub fn stored(view: &View, _: StoredOptionsRequest) -> Result<StoredOptions> {
+    Ok(StoredOptions { options: view.get(&OPTIONS)? })
+}
+
 pub async fn load(cx: &Cx) -> Result<SignInOptions> {
-    if !cx.is_active(Format::V5) {
-        return Ok(SignInOptions::default());
-    }
     Ok(inner::call(cx, GetSignInOptionsRequest {}).await?.options)
 }
 
-/// Works like [`load`], but does not shift the positions by which a released handler's calls are deduplicated.
+/// Works like [`load`], but does not shift the positions by which a handler's calls are deduplicated.
 pub async fn load_unnumbered(cx: &Cx) -> Result<SignInOptions> {
     load(&cx.under(" options")).await
+}
+
+/// Who has sent a new password.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Sender {
+    EndUser,
+    Server,
+}
+
+/// Works like [`load_unnumbered`], for a call that sets a password. The servers of an account without options may set a
+/// common password, as M3O's clients do.
+pub async fn load_for_password(cx: &Cx, sender: Sender) -> Result<SignInOptions> {
+    let stored = inner::call(&cx.under(" options"), StoredOptionsRequest {}).await?.options;
+    Ok(stored.unwrap_or_else(|| SignInOptions::default().refuse_common_passwords(Some(sender == Sender::EndUser))))
 }
 
 /// Fails unless the option with this name is on.

@@ -5,6 +5,7 @@
 //! were being checked at once. It also refuses a password that was changed between the two commands.
 
 use super::credentials::{FAILURES, PASSWORD, Password, replace};
+use super::options::Sender;
 use super::policy::PASSWORD_CHARS_MIN;
 use super::session_rules::{self, Opened};
 use super::waits::{self, wrong_credentials};
@@ -26,13 +27,12 @@ pub async fn authenticate(cx: Cx, req: LoginRequest) -> Result<Opened> {
     let asked = ChallengeRequest { key: key.clone(), name, password: password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
     let attempt = salt.clone();
-    let prepare = prepare_for_hashing(&cx);
     let check = move || {
         let matched = hashes::matching_form(&password, &hash);
         // Compute the new hash even if the password is wrong. Otherwise the response time would reveal whether a guess
         // was right, even when the rate limit refuses the login.
         let form = matched.as_deref().unwrap_or(&password);
-        let rehash = hashes::is_outdated(&hash).then(|| hashes::make(&prepare(form), &salt));
+        let rehash = hashes::is_outdated(&hash).then(|| hashes::make(&hashes::normalize(form), &salt));
         let rehash = rehash.filter(|_| hashes::covers_whole(form, &hash)).unwrap_or_default();
         matched.map(|_| (stamp, rehash))
     };
@@ -63,16 +63,16 @@ async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Opened> {
     }
 }
 
-pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done> {
+pub async fn update_password(cx: Cx, sender: Sender, req: UpdatePasswordRequest) -> Result<Done> {
     let UpdatePasswordRequest { user_id, old_password, new_password, confirm_password } = req;
     check_confirmed(&new_password, &confirm_password)?;
     let key = keys::of_id(&user_id);
-    let options = options::load_unnumbered(&cx).await?;
+    let options = options::load_for_password(&cx, sender).await?;
     check_strength(&cx, &options, &key, "new_password", &new_password).await?;
     let asked = ChallengeRequest { key: key.clone(), name: String::new(), password: old_password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
     let attempt = salt.clone();
-    let new_password = prepare_for_hashing(&cx)(&new_password);
+    let new_password = hashes::normalize(&new_password);
     // The new hash is made whether or not the old password is right, as in `login`.
     let check =
         move || (hashes::matching_form(&old_password, &hash).map(|_| stamp), hashes::make(&new_password, &salt));
@@ -82,10 +82,11 @@ pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done>
     if accepted { Ok(Done {}) } else { Err(wrong_credentials()) }
 }
 
-pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
+pub async fn reset_password(cx: Cx, sender: Sender, req: ResetPasswordRequest) -> Result<Done> {
     check_confirmed(&req.new_password, &req.confirm_password)?;
+    let options = options::load_for_password(&cx, sender).await?;
     // The username is not compared, because the refusal would reveal it to a caller who has no code.
-    strength::check(&options::load_unnumbered(&cx).await?, "new_password", &req.new_password, &[&req.email])?;
+    strength::check(&options, "new_password", &req.new_password, &[&req.email])?;
     let Found { key } = inner::call(&cx, FindRequest { name: email::key(&req.email) }).await?;
     let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
     let hash = hash(&cx, req.new_password, salt).await?;
@@ -96,21 +97,16 @@ pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
 /// A retry draws the same salt, so it gets the stored reply and ends no session that was opened meanwhile.
 pub async fn set_password(cx: Cx, req: SetPasswordRequest) -> Result<Done> {
     let key = keys::of_id(&req.user_id);
-    check_strength(&cx, &options::load_unnumbered(&cx).await?, &key, "password", &req.password).await?;
+    let options = options::load_for_password(&cx, Sender::Server).await?;
+    check_strength(&cx, &options, &key, "password", &req.password).await?;
     let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
     let hash = hash(&cx, req.password, salt).await?;
     inner::call(&cx, StorePasswordRequest { key, hash }).await
 }
 
 pub async fn hash(cx: &Cx, password: String, salt: String) -> Result<String> {
-    let password = prepare_for_hashing(cx)(&password);
+    let password = hashes::normalize(&password);
     cx.compute(move || hashes::make(&password, &salt)).await
-}
-
-/// Returns the function that gives the text to hash for a password. Nodes that predate format 4 check a password only
-/// as it was typed, so it is normalized only once that format is active.
-fn prepare_for_hashing(cx: &Cx) -> fn(&str) -> String {
-    if cx.is_active(sdk::Format::V4) { hashes::normalize } else { str::to_owned }
 }
 
 /// Checks that a new user has either a valid password or a valid hash.

@@ -12,7 +12,6 @@
 use super::proof_state::{PROOF, Proof, is_proved, set};
 use super::{credentials, identity_rows, keys, sessions, tokens, unlinking, users};
 use crate::api::{internal::ProveRequest, *};
-use sdk::Format;
 use sdk::prelude::*;
 
 /// The sessions that were opened with the password since format 5. For earlier sessions the sign-in method is unknown.
@@ -27,7 +26,7 @@ fn current(tx: &Tx) -> Result<Proof> {
     if let Some(proof) = tx.get(&PROOF)? {
         return Ok(proof);
     }
-    if !tx.is_active(Format::V5) || !identity_rows::any_predates_format_5(tx)? {
+    if !identity_rows::any_predates_format_5(tx)? {
         return Ok(Proof::First);
     }
     let account = users::need(tx)?;
@@ -119,9 +118,6 @@ pub fn forget_provider_sessions(tx: &mut Tx) -> Result<()> {
 /// Records a session that was just opened with the password. This is needed even if the address is already proved,
 /// because the address may change.
 pub fn opened_with_password(tx: &mut Tx, session: &Session) -> Result<()> {
-    if !tx.is_active(Format::V5) {
-        return Ok(());
-    }
     // The rows of sessions that ended early stay until they expire or the table is full.
     let recorded = tx.scan(&WITH_PASSWORD).take(sessions::SESSIONS_MAX)?;
     if recorded.len() == sessions::SESSIONS_MAX {

@@ -1,13 +1,12 @@
 //! The stored state of the [proof](super::proof) of a user's email address.
 
-use sdk::Format;
 use sdk::prelude::*;
 
 /// Whether the user's address is proved. The row is missing until the address is proved or in doubt while format 5
 /// is active, so read it through `proof::current`.
 pub static PROOF: Row<Proof> = Row::new("proof");
 /// Exists while the user may be a former owner of the address: they signed up through a provider that is not
-/// authoritative for it, and have not proved it. The row is written from format 6 on.
+/// authoritative for it, and have not proved it.
 pub static UNPROVED_SIGN_UP: Row<()> = Row::new("unproved_sign_up");
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,13 +27,11 @@ pub fn may_be_former_owner(rows: &impl Read) -> Result<bool> {
     Ok(rows.get(&UNPROVED_SIGN_UP)?.is_some())
 }
 
-/// Stores the state, but creates no row before format 5. A leader that runs format 4 would change the address without
-/// updating the row, so the new address would count as proved.
 pub fn set(tx: &mut Tx, proof: Proof) -> Result<()> {
     if proof == Proof::Proved && may_be_former_owner(tx)? {
         tx.delete(&UNPROVED_SIGN_UP)?;
     }
-    if tx.is_active(Format::V5) || tx.get(&PROOF)?.is_some() { tx.put(&PROOF, &proof) } else { Ok(()) }
+    tx.put(&PROOF, &proof)
 }
 
 pub fn address_changed(tx: &mut Tx) -> Result<()> {

@@ -44,9 +44,8 @@ pub enum Destination<'a> {
 
 impl MailProvider {
     pub(super) fn destination(&self, cx: &Cx) -> Result<Destination<'_>> {
-        let route = if cx.is_active(sdk::Format::V4) { service_email::route(cx)? } else { None };
-        // Gate: sign-in mail that the `email` service hands to the flags' provider.
-        let has_settings = cx.is_active(sdk::Format::V7) && service_email::has_sign_in_settings(cx)?;
+        let route = service_email::route(cx)?;
+        let has_settings = service_email::has_sign_in_settings(cx)?;
         match (route, self) {
             (Some(Route::Outbox), _) | (None, MailProvider::Outbox) => Ok(Destination::Outbox),
             (Some(_), _) => Ok(Destination::EmailService),

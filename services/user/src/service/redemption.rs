@@ -55,12 +55,10 @@ pub fn verify_token(tx: &mut Tx, req: VerifyTokenRequest) -> Result<VerifyTokenR
         false => proof::mailbox_shown(tx, "")?,
     }
     let session = sessions::open(tx, account.id, String::new(), String::new())?;
-    if had_password && !credentials::exists(tx)? && tx.is_active(sdk::Format::V6) {
+    if had_password && !credentials::exists(tx)? {
         tx.put_until(&credentials::REMOVED_BY, &keys::digest(&session.id), sessions::time(session.expires))?;
     }
-    if tx.is_active(sdk::Format::V5) {
-        let key = tx.key().into();
-        tx.send(SessionOpenedRequest { key, session: keys::digest(&session.id) })?.or_parked();
-    }
+    let key = tx.key().into();
+    tx.send(SessionOpenedRequest { key, session: keys::digest(&session.id) })?.or_parked();
     Ok(VerifyTokenResponse { is_valid: true, session: Some(session), message: String::new() })
 }

@@ -21,7 +21,7 @@ pub enum Pending {
         hash: String,
     },
     Change(Change),
-    /// A guest signs up. This and the following variant are written only from format 5 on.
+    /// A guest signs up.
     Upgrade {
         change: Change,
         hash: String,

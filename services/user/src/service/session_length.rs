@@ -12,7 +12,9 @@ pub fn set_end(tx: &mut Tx, req: SetSessionEndRequest) -> Result<Done> {
     let mut expires = req.seconds + if req.from_now { users::now_secs(tx) } else { login.created };
     // A guest cannot sign in again, and would lose their data.
     if req.max_seconds != 0 && !is_guest {
-        expires = expires.min(login.created + req.max_seconds);
+        let limit = login.created + req.max_seconds;
+        // A session that was stored before format 8 may have been extended beyond the default limit.
+        expires = expires.min(if req.keeps_granted_time { limit.max(login.expires) } else { limit });
     }
     if expires <= users::now_secs(tx) {
         tx.delete_at(&SESSIONS, &req.session)?;

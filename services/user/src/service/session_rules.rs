@@ -66,8 +66,7 @@ pub fn session_opened(tx: &mut Tx, req: SessionOpenedRequest) -> Result<Done> {
 /// Takes an id that a caller has sent, and returns the first id of its session. A replaced id ends the session,
 /// and the call continues as it does with any session that has ended.
 pub async fn present(cx: &Cx, id: &str) -> Result<String> {
-    // Gate: the changing ids of sessions.
-    if id.is_empty() || !cx.is_active(sdk::Format::V7) {
+    if id.is_empty() {
         return Ok(id.into());
     }
     let cx = unrepeated(cx);
@@ -79,7 +78,7 @@ pub async fn present(cx: &Cx, id: &str) -> Result<String> {
 
 /// Returns the length of a new session, unless it is the length with which commands open it.
 fn first_length(policy: &Policy) -> Option<i64> {
-    let seconds = policy.session_secs.min(policy.session_secs_max.unwrap_or(i64::MAX));
+    let seconds = policy.session_secs.min(policy.session_secs_max);
     (seconds != sessions::LIFETIME_SECS).then_some(seconds)
 }
 
@@ -90,10 +89,10 @@ async fn move_end(cx: &Cx, session_id: &str, policy: &Policy, step: Option<i64>)
         session: session_ids::handle(session_id),
         seconds: policy.session_secs,
         from_now: step.is_some(),
-        max_seconds: policy.session_secs_max.unwrap_or(0),
+        max_seconds: policy.session_secs_max,
+        keeps_granted_time: step.is_some() && policy.has_default_max,
     };
-    let limit = policy.session_secs_max.map(|max| format!(" {max}")).unwrap_or_default();
-    let id = format!(" session {} {} {}{limit}", request.session, request.seconds, step.unwrap_or(-1));
+    let id = format!(" session {} {} {} {}", request.session, request.seconds, step.unwrap_or(-1), request.max_seconds);
     inner::call(&cx.under(&id), request).await
 }
 

@@ -6,7 +6,6 @@ use super::provider::MailProvider;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// The templates that the account has set, by kind. An empty subject or text stands for the built-in one.
 pub static TEMPLATES: Table<String, MailTemplate> = Table::new("mail_templates");
@@ -36,7 +35,7 @@ const MAGIC_LINK: Kind = Kind {
     name: "magic_link",
     placeholder: LINK,
     subject: "Your sign-in link",
-    text: "Open this link within 15 minutes to sign in:\n\n$micro_verification_link\n\n\
+    text: "Open this link within 10 minutes to sign in:\n\n$micro_verification_link\n\n\
         If you did not ask for it, you can ignore this mail.\n",
 };
 const KINDS: [Kind; 3] = [VERIFICATION, PASSWORD_RESET, MAGIC_LINK];
@@ -45,19 +44,10 @@ pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
     let SetMailTemplateRequest { kind, subject, text_content, from_name, redirect_url, failure_redirect_url } = req;
     let known = KINDS.iter().find(|known| known.name == kind);
     let known = known.ok_or_else(|| BAD_MAIL.because("kind: must be verification, password_reset or magic_link"))?;
-    if known.name == MAGIC_LINK.name && !tx.is_active(sdk::Format::V5) {
-        return Err(needs_format_5("kind: magic_link"));
-    }
     mails::check_text(&from_name, &subject, &text_content)?;
     let has_token = known.name == VERIFICATION.name && text_content.contains(mails::TOKEN);
-    if !text_content.is_empty() && !text_content.contains(known.placeholder) {
-        if !has_token {
-            return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
-        }
-        // A node that predates format 5 would mail the token's placeholder without replacing it.
-        if !tx.is_active(sdk::Format::V5) {
-            return Err(needs_format_5(&format!("text_content: {} without the link", mails::TOKEN)));
-        }
+    if !text_content.is_empty() && !text_content.contains(known.placeholder) && !has_token {
+        return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
     }
     for (field, url) in [("redirect_url", &redirect_url), ("failure_redirect_url", &failure_redirect_url)] {
         mails::check_url(field, url)?;
@@ -74,10 +64,6 @@ pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-fn needs_format_5(what: &str) -> Error {
-    UPGRADE_PENDING.refuse(format!("{what} needs format 5, which becomes active once every node is upgraded"))
-}
-
 pub fn list(view: &View, _: ListMailTemplatesRequest) -> Result<ListMailTemplatesResponse> {
     let in_use = |kind: &Kind| {
         let stored = view.get_at(&TEMPLATES, &kind.name.to_owned())?.unwrap_or_default();
@@ -90,16 +76,11 @@ pub fn list(view: &View, _: ListMailTemplatesRequest) -> Result<ListMailTemplate
     Ok(ListMailTemplatesResponse { templates: kinds.map(in_use).collect::<Result<_>>()? })
 }
 
-/// Returns the template for a link with this lifetime.
-pub async fn magic_link(cx: &Cx, lifetime_secs: u32) -> Result<MailTemplate> {
-    let mut template = defaults(cx, &MAGIC_LINK, "", "").await?;
-    if template.text_content == MAGIC_LINK.text {
-        template.text_content = MAGIC_LINK.text.replace("15 minutes", &format!("{} minutes", lifetime_secs / 60));
-    }
-    Ok(template)
+pub async fn magic_link(cx: &Cx) -> Result<MailTemplate> {
+    defaults(cx, &MAGIC_LINK, "", "").await
 }
 
-pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailV2Request) -> Result<Done> {
+pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailRequest) -> Result<Done> {
     let template = defaults(&cx, &VERIFICATION, &req.subject, &req.text_content).await?;
     let filled = SendVerificationEmailRequest {
         email: req.email,
@@ -112,7 +93,7 @@ pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerification
     mails::verification(cx, provider, filled).await
 }
 
-pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailV2Request) -> Result<Done> {
+pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailRequest) -> Result<Done> {
     let template = defaults(&cx, &PASSWORD_RESET, &req.subject, &req.text_content).await?;
     let filled = SendPasswordResetEmailRequest {
         email: req.email,

@@ -1,7 +1,5 @@
 //! The mails that an end user asks for.
 
-use super::options;
-use super::policy::Policy;
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace::{self, Subject};
@@ -15,9 +13,9 @@ pub async fn send<R: Request>(cx: Cx, user: EndUser, req: R) -> Result<R::Respon
 }
 
 /// Hides the errors that depend on whether the address has a user, and records them in the request log.
-pub async fn send_password_reset(cx: Cx, user: EndUser, req: SendPasswordResetEmailV2Request) -> Result<Done> {
+pub async fn send_password_reset(cx: Cx, user: EndUser, req: SendPasswordResetEmailRequest) -> Result<Done> {
     admit(&cx, &user).await?;
-    let error = match inner::call(&cx, SendPasswordResetEmailV2Request::default().email(req.email)).await {
+    let error = match inner::call(&cx, SendPasswordResetEmailRequest::default().email(req.email)).await {
         Err(error) if [MAIL_NOT_SENT, UNKNOWN_EMAIL, TOO_MANY_MAILS].iter().any(|reason| error.is(reason)) => error,
         reply => return reply,
     };
@@ -36,9 +34,6 @@ pub async fn send_password_reset(cx: Cx, user: EndUser, req: SendPasswordResetEm
 }
 
 async fn admit(cx: &Cx, user: &EndUser) -> Result<()> {
-    if !Policy::of(&options::load_unnumbered(cx).await?).limits_visitors_mail {
-        return Ok(());
-    }
     let Some(wait_ms) = service_email::count_visitor(cx, &user.ip).await? else { return Ok(()) };
     Err(TOO_MANY_MAILS.because("too many mails were requested from your network in this hour").retry_after_ms(wait_ms))
 }

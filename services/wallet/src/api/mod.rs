@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Format, Reason, Rfc3339, endpoints};
+use wire::{Reason, Rfc3339, endpoints};
 
 endpoints! { wallet [BuiltIn, InPackages]:
     [Grantable] Command Create(CreateRequest) -> CreateResponse, key id or new;
@@ -38,16 +38,12 @@ endpoints! { wallet [BuiltIn, InPackages]:
     internal Command Accept(AcceptRequest) -> AcceptResponse, key to_id;
     internal Command Finish(FinishRequest) -> FinishResponse, key from_id;
     internal Command Refund(RefundRequest) -> RefundResponse, key from_id;
-    since(Format::V5) {
-        internal Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
-        internal Query Halves(HalvesRequest) -> HalvesResponse, key id;
-        internal settles Command Flush(FlushRequest) -> FlushResponse, key id;
-        internal settles Command Repair(RepairRequest) -> RepairResponse, key id;
-    }
-    since(Format::V6) {
-        internal Command NoteReport(NoteReportRequest) -> RepairResponse, key id;
-        internal Query WasReported(WasReportedRequest) -> WasReportedResponse, key id;
-    }
+    internal Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
+    internal Query Halves(HalvesRequest) -> HalvesResponse, key id;
+    internal settles Command Flush(FlushRequest) -> FlushResponse, key id;
+    internal settles Command Repair(RepairRequest) -> RepairResponse, key id;
+    internal Command NoteReport(NoteReportRequest) -> RepairResponse, key id;
+    internal Query WasReported(WasReportedRequest) -> WasReportedResponse, key id;
 }
 
 /// The wallet every account has without creating it.

@@ -4,7 +4,6 @@
 use super::history::{BATCH, entries};
 use super::rows::*;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -88,13 +87,13 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
                 HAS_TRANSFERS.because("transfers from this wallet are in flight and may be refunded: try again")
             );
         }
-        if tx.is_active(Format::V5) && may_have_transfers(tx, &wallet)? {
+        if may_have_transfers(tx, &wallet)? {
             // Record the deletion. Otherwise an audit could not tell whether a transfer's debit or credit was deleted
             // with this wallet or lost.
             let now = tx.now();
             tx.put_until(&DELETED, &now, now.plus(DELETION_KEPT))?;
             tx.delete_table(&REPAIRS);
-            if tx.is_active(Format::V6) && may_be_misdated(tx, &wallet)? {
+            if may_be_misdated(tx, &wallet)? {
                 tx.put(&MISDATED, &())?;
             }
         }

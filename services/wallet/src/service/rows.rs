@@ -19,15 +19,15 @@ pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 pub static SENT: Table<String, Sent> = Table::new("sent");
 /// Stored replies, by operation and the caller's idempotency key.
 pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring_with_grace();
-/// When a wallet with this id was last deleted. It is written since format 5, for wallets that may have had transfers.
+/// When a wallet with this id was last deleted. It is written for wallets that may have had transfers.
 pub static DELETED: Row<Time> = Row::new("deleted").expiring();
-/// What audits have done about transfers, by transfer id. It exists since format 5.
+/// What audits have done about transfers, by transfer id.
 pub static REPAIRS: Table<String, Repaired> = Table::new("repairs");
 /// The transfers that their other wallet has reported. If that wallet loses its report, while the operator's correction
-/// survives in this one, this row survives too. It exists since format 6.
+/// survives in this one, this row survives too.
 pub static REPORTED: Table<String, ()> = Table::new("reported");
 /// Exists if a wallet with this id was deleted while it may have had transactions dated in the future. Times then do
-/// not show whether a transfer came before that deletion. It is written since format 6.
+/// not show whether a transfer came before that deletion.
 pub static MISDATED: Row<()> = Row::new("misdated");
 
 /// How long the deletion of a wallet is recorded.

@@ -17,7 +17,6 @@
 use super::commands::{Change, answered, insufficient, invalid_amount, record, remember};
 use super::rows::*;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 
@@ -122,9 +121,9 @@ fn metadata(transfer_id: &str, other: &str, id: &str) -> BTreeMap<String, String
     [("transfer_id", transfer_id), (other, id)].map(|(name, value)| (name.into(), value.into())).into()
 }
 
-/// Returns the id of a new transfer, which is a UUID. Since format 5 its last eight digits repeat its first eight.
+/// Returns the id of a new transfer, which is a UUID. Its last eight digits repeat its first eight.
 /// Without needing an extra row, this marks the transfers that were made after wallet deletions began to be recorded.
 fn new_transfer_id(tx: &mut Tx) -> String {
     let id = tx.new_id();
-    if tx.is_active(Format::V5) { [&id[..28], &id[..8]].concat() } else { id }
+    [&id[..28], &id[..8]].concat()
 }

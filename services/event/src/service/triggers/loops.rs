@@ -10,7 +10,7 @@
 //! | its own mark, which shows a loop | 0 |
 //!
 //! The mark spares a trigger that only receives the events of another's loop. A delayed event has no lineage, so code
-//! that repeats itself on purpose after a delay is not reported. The tables exist since format 7.
+//! that repeats itself on purpose after a delay is not reported.
 
 use crate::service::{causes, names};
 use sdk::prelude::*;

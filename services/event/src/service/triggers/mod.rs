@@ -1,8 +1,8 @@
 //! The groups of triggers, whose consumer is a function or a workflow. [`crate::trigger`] describes the protocol.
 //!
 //! Back-off, dead letters and replay work as in any group. A trigger handles one event at a time, and an event that
-//! waits for a retry blocks all others or, since edition 2027, only its [line](super::lines). No event is *held*, because
-//! the consumer's job already has a lease.
+//! waits for a retry blocks its [line](super::lines), or for a workflow all others. No event is *held*, because the
+//! consumer's job already has a lease.
 
 pub mod delivery;
 pub mod leftovers;
@@ -17,7 +17,7 @@ use crate::api::ProceedRequest;
 use crate::trigger::SubscribeRequest;
 use sdk::prelude::*;
 
-/// What only the groups of triggers have, by stored name. This table and the next exist since format 7.
+/// What only the groups of triggers have, by stored name.
 pub static TRIGGERS: Table<String, Trigger> = Table::new("triggers");
 /// The stored name of each consumer's group.
 pub static SUBSCRIBERS: Table<String, String> = Table::new("subscribers");
@@ -79,12 +79,12 @@ impl Trigger {
 
     /// Returns whether events may overtake those of other keys that wait for a retry.
     fn orders_by_key(&self) -> bool {
-        self.consumers.last().is_some_and(|member| member.outlasts_outages)
+        self.consumers.last().is_some_and(SubscribeRequest::outlasts_outages)
     }
 
     /// Returns whether events are retried for a day although the consumer has not asked for it.
     pub fn has_long_default(&self) -> bool {
-        self.consumers.last().is_some_and(|member| member.outlasts_outages && member.settings.max_attempts == 0)
+        self.consumers.last().is_some_and(|member| member.outlasts_outages() && member.settings.max_attempts == 0)
     }
 
     fn delivers_to(&self, consumer: &str) -> bool {

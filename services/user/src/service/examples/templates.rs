@@ -16,16 +16,8 @@ pub fn add(service: Service) -> Service {
             ListMailTemplatesRequest {},
             ListMailTemplatesResponse { templates: vec![verification, reset] },
         )
-        .example(
-            "Mail a link from the template",
-            SendVerificationEmailV2Request::default().email(EMAIL.into()),
-            Done {},
-        )
-        .example(
-            "Mail a code from the template",
-            SendPasswordResetEmailV2Request::default().email(EMAIL.into()),
-            Done {},
-        )
+        .example("Mail a link from the template", SendVerificationEmailRequest::default().email(EMAIL.into()), Done {})
+        .example("Mail a code from the template", SendPasswordResetEmailRequest::default().email(EMAIL.into()), Done {})
 }
 
 fn template(kind: &str, subject: &str, text: &str) -> MailTemplate {

@@ -35,9 +35,6 @@ pub async fn redeem(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Resu
     }
     let name = identities::name(&issuer, claims["sub"].as_str().unwrap_or_default());
     let identity = Identity::default().name(name).email(verified_email(&claims).unwrap_or_default());
-    if !cx.is_active(sdk::Format::V5) {
-        return Ok(identity);
-    }
     // Keep the name and picture only if they were asked for. A standard OpenID Connect provider sends them only on
     // request, so whatever it sends is kept. Other providers always send them.
     let is_wanted = client.profile || (client.preset.is_empty() && !client.jwks_uri.is_empty());
@@ -46,8 +43,7 @@ pub async fn redeem(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Resu
         is_wanted.then(|| (name.to_string(), value.to_string()))
     };
     let profile = ["name", "picture"].into_iter().filter_map(field).collect();
-    // An older node could not decode a stored identity that has this field.
-    let is_authoritative = cx.is_active(sdk::Format::V6) && authority::covers(client, &claims, &identity.email);
+    let is_authoritative = authority::covers(client, &claims, &identity.email);
     Ok(identity.profile(profile).provider(state::provider_of(&req.state).into()).is_authoritative(is_authoritative))
 }
 

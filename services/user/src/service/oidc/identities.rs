@@ -64,7 +64,7 @@ pub fn update_proof(tx: &mut Tx, identity: &Identity, handle: &str) -> Result<()
     if identity.is_authoritative {
         return proof::mailbox_shown(tx, handle);
     }
-    if tx.is_active(sdk::Format::V6) && !credentials::exists(tx)? && is_signing_up(tx)? {
+    if !credentials::exists(tx)? && is_signing_up(tx)? {
         tx.put(&proof_state::UNPROVED_SIGN_UP, &())?;
     }
     proof_state::doubt_unless_proved(tx)

@@ -12,7 +12,6 @@ use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::inner;
 use wire::endpoint::{decode, encode};
-use wire::error::reasons::UPGRADE_PENDING;
 
 const PROVIDERS_MAX: usize = 20;
 
@@ -22,11 +21,6 @@ pub static PROVIDERS: Table<String, Bytes> = Table::new("oidc_providers");
 pub async fn set(cx: Cx, req: SetOidcProviderRequest) -> Result<Done> {
     check(&req)?;
     let is_oauth = !req.authorization_url.is_empty();
-    if (req.profile || is_oauth || !req.preset.is_empty()) && !cx.is_active(sdk::Format::V5) {
-        return Err(UPGRADE_PENDING.refuse(
-            "profile, preset and authorization_url need format 5, which becomes active once every node is upgraded",
-        ));
-    }
     let given = OidcClient {
         issuer: req.issuer,
         client_id: req.client_id,

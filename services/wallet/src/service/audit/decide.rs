@@ -36,8 +36,6 @@ pub struct Context {
     pub newest: Time,
     /// Whether a half is dated in the future. The clock that dated it has also made records of deletions expire early.
     pub was_clock_ahead: bool,
-    /// Whether format 6 is active, so that every node knows about adjustments and notes of reports.
-    pub has_format_6: bool,
 }
 
 impl Context {
@@ -137,8 +135,7 @@ impl Transfer {
         let is_reported = half.remedy.is_some_and(is_report);
         let is_unadjusted =
             |side: &Side| side.history.last_adjustment.is_none_or(|last| last.plus(CLOCK_MARGIN) < half.created);
-        let is_uncorrected =
-            is_of_format_5(half) || (context.has_format_6 && is_unadjusted(own) && is_unadjusted(other));
+        let is_uncorrected = is_of_format_5(half) || (is_unadjusted(own) && is_unadjusted(other));
         let may_move_money = is_uncorrected && !context.request.lost.is_empty();
         let is_recent = half.created.plus(UNCERTAIN_WITHIN) >= context.newest;
         let remedy = match deleted {

@@ -62,7 +62,7 @@ pub fn repair(tx: &mut Tx, req: RepairRequest) -> Result<RepairResponse> {
         Remedy::Resend | Remedy::Reverse => remedy = Remedy::Report,
     }
     tx.put_at(&REPAIRS, &transfer_id, &Repaired { count: repairs + 1, last: remedy })?;
-    if is_report(remedy) && tx.is_active(sdk::Format::V6) {
+    if is_report(remedy) {
         tx.send(NoteReportRequest { id: other, transfer_id })?.or_parked();
     }
     Ok(RepairResponse {})

@@ -34,13 +34,7 @@ const CONCURRENCY: usize = 16;
 type Candidates = BTreeMap<String, [String; 2]>;
 
 pub async fn audit_lost_writes(cx: Cx, req: AuditLostWritesRequest) -> Result<AuditLostWritesResponse> {
-    let mut context = Context {
-        account: cx.account(),
-        request: req,
-        newest: Time::default(),
-        was_clock_ahead: false,
-        has_format_6: cx.is_active(sdk::Format::V6),
-    };
+    let mut context = Context { account: cx.account(), request: req, newest: Time::default(), was_clock_ahead: false };
     let (mut findings, mut next) = (vec![], Some(String::new()));
     while let Some(first_id) = next {
         let candidates;
@@ -141,7 +135,7 @@ async fn apply_remedies(
         repairs.extend(transfer.decide(context).filter(has_not_moved));
     }
     for repair in &mut repairs {
-        if context.has_format_6 && matches!(repair.remedy, Remedy::Refund | Remedy::Resend | Remedy::Reverse) {
+        if matches!(repair.remedy, Remedy::Refund | Remedy::Resend | Remedy::Reverse) {
             // A second loss may have erased the report in this wallet, but not the correction in the other one.
             let (id, transfer_id) = (ends(&repair.half).1.into(), repair.half.transfer_id.clone());
             if cx.call(WasReportedRequest { id, transfer_id }).await?.reported {

@@ -1,4 +1,4 @@
-//! The second versions of the endpoints that consume and list. They add attempt numbers and the state of retries.
+//! The requests that consume a topic, and that list topics and their consumer groups.
 
 use super::*;
 
@@ -9,7 +9,7 @@ wire::api_types! {
     /// goes to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event
     /// counts as taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose
     /// events. A group keeps its position until it is deleted.
-    pub struct ConsumeV2Request {
+    pub struct ConsumeRequest {
         /// The topic to subscribe to.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
@@ -36,7 +36,7 @@ wire::api_types! {
     }
 
     /// One event of a topic.
-    pub struct ConsumeV2Response {
+    pub struct ConsumeResponse {
         /// The name of the topic.
         pub topic: String,
         /// The id of the event.
@@ -57,7 +57,7 @@ wire::api_types! {
     }
 
     /// Lists the topics that have events.
-    pub struct TopicsV2Request {
+    pub struct TopicsRequest {
         /// The most topics to return. The default is 100.
         pub limit: i64,
         /// The cursor of the previous page. Leave it empty for the first page.
@@ -67,7 +67,7 @@ wire::api_types! {
     }
 
     /// Lists the consumer groups of a topic, with their lag, dead letters and settings.
-    pub struct GroupsV2Request {
+    pub struct GroupsRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
@@ -105,12 +105,12 @@ wire::api_types! {
         pub lost: i64,
         /// Whether it collects events for a trigger that is about to be deployed.
         pub reserved: bool,
-        /// Describes a trigger's oldest event that keeps failing, and that edition 2027 retries for a day.
+        /// Describes a trigger's oldest event that keeps failing, and that is retried for a day.
         pub failing: String,
     }
 
     /// The groups of a topic.
-    pub struct GroupsV2Response {
+    pub struct GroupsResponse {
         /// The first 1,000 groups, ordered by name.
         pub groups: Vec<GroupState>,
         /// The number of delayed events that have not entered the topic yet.
