@@ -4,7 +4,7 @@
 // A change that frees places for which somebody waits also stores a *vacancy*. Nobody can book its span until the places
 // have been offered to the waiting list. The topic `work` drives that, the expiry of holds and the host's events.
 
-import type { HandlerContext, ServerError, Transaction, UntypedDb } from "commons-client";
+import type { EndpointContext, ServerError, Transaction, UntypedDb } from "commons-client";
 import type { BookRequest, BookResponse, Handlers, MainCounters, MainVacancies, SetResourceRequest } from "./commons.js";
 
 /** Times are stored as `toISOString` writes them, so they can be compared as text. */
@@ -14,7 +14,7 @@ type Resource = Required<SetResourceRequest>;
 type Status = BookResponse["status"];
 /** `wants` is the status that the booking gets when it has its places. */
 type Booking = BookResponse & { slots: Slot[]; wants: "held" | "confirmed" };
-type Caller = HandlerContext["user"];
+type Caller = EndpointContext["user"];
 
 const MINUTE = 60_000;
 const DAY = 1440 * MINUTE;

@@ -7,9 +7,9 @@
  */
 
 /**
- * By default, the server fails the request `ship` once, and the case runs in both editions. `later` is a `Retry` after
+ * By default, the server fails the request `ship` once. `later` is a `Retry` after
  * three days, and what must follow from it.
- * @typedef {Partial<import("./body.js").Case> & { edition?: number, expected: Expected, later?: [object, Expected] }} Named
+ * @typedef {Partial<import("./body.js").Case> & { expected: Expected, later?: [object, Expected] }} Named
  */
 
 const RECORDS_FAILURE = `
@@ -39,7 +39,7 @@ const SENT = { order: { status: "sent" }, accepted: ["ship"] };
 const recording = {
   "a status for success and for failure": { body: RECORDS_FAILURE, expected: SENT },
   "a status after three failures": { body: RECORDS_FAILURE, down: { ship: 3 }, breaks: true, expected: SENT },
-  "a status and then a read": { body: RECORDS_FAILURE.replace("throw", "await read(); throw"), edition: 2027, expected: SENT },
+  "a status and then a read": { body: RECORDS_FAILURE.replace("throw", "await read(); throw"), expected: SENT },
   "a status in a trigger": { body: RECORDS_FAILURE, isTrigger: true, expected: SENT },
   "a log of responses, afresh": { body: LOGS_RESPONSES, retry: "afresh", expected: { logged: [200, 503], accepted: ["ship"] } },
   "a log of responses, resumed": {
@@ -50,7 +50,6 @@ const recording = {
   "a log of responses in a trigger": { body: LOGS_RESPONSES, isTrigger: true, expected: { logged: [503], accepted: ["ship"] } },
   "a status that only the failure replaces": {
     body: `await update({ status: "booked" }); try { await post("ship"); } catch (error) { await update({ status: "error" }); throw error; }`,
-    edition: 2027,
     expected: { error: "afresh" },
     later: [{ afresh: true }, { order: { status: "booked" } }],
   },
@@ -65,7 +64,7 @@ const recording = {
     expected: { order: { pack: "done", ship: "done", bill: "done" }, accepted: ["pack", "bill", "ship"] },
   },
   "the number of the attempt, afresh": { body: STORES_ATTEMPT, retry: "afresh", expected: { order: { count: 2 }, accepted: ["ship"] } },
-  "the number of the attempt, resumed": { body: STORES_ATTEMPT, edition: 2027, expected: { error: "afresh", accepted: [] } },
+  "the number of the attempt, resumed": { body: STORES_ATTEMPT, expected: { error: "afresh", accepted: [] } },
   "polling that stores progress": { body: POLLS, down: { ship: 3 }, retry: "afresh", expected: { order: { note: "ship" } } },
 };
 
@@ -96,38 +95,33 @@ const outdated = {
   "a saved copy": {
     body: SAVES_COPY,
     isEdited: true,
-    edition: 2027,
     expected: { error: "has changed since", order: EDITED },
     later: [{ afresh: true }, { order: EDITED }],
   },
-  "a saved copy, as released": { body: SAVES_COPY, isEdited: true, edition: 2026, expected: { warning: "has changed since" } },
   "a saved copy, afresh": { body: SAVES_COPY, isEdited: true, retry: "afresh", expected: { order: EDITED, accepted: [] } },
   "a saved copy, three days later": {
     body: SAVES_COPY,
     down: { ship: 4 },
     isEdited: true,
-    edition: 2027,
     expected: { error: "", order: EDITED },
     later: [{}, { error: "has changed since", order: EDITED }],
   },
-  "a cancelled order": { body: MARKS_DONE, isEdited: true, edition: 2027, expected: { error: "afresh", order: EDITED } },
+  "a cancelled order": { body: MARKS_DONE, isEdited: true, expected: { error: "afresh", order: EDITED } },
   "a cancelled order in a trigger": {
     body: MARKS_DONE,
     down: { ship: 4 },
     isEdited: true,
     isTrigger: true,
-    edition: 2027,
     expected: { order: EDITED },
   },
   "a lock, afresh": { body: LOCKS, retry: "afresh", expected: { order: { isLocked: false }, logged: [true], accepted: ["ship"] } },
-  "a lock, resumed": { body: LOCKS, edition: 2027, expected: { error: "afresh", logged: [] } },
-  "a refund": { body: REFUNDS, edition: 2027, expected: { error: "made a payment after", ...REFUNDED } },
+  "a lock, resumed": { body: LOCKS, expected: { error: "afresh", logged: [] } },
+  "a refund": { body: REFUNDS, expected: { error: "made a payment after", ...REFUNDED } },
   "a refund and then a read": {
     body: REFUNDS.replace("throw", "await read(); throw"),
-    edition: 2027,
     expected: { error: "a step of its own", ...REFUNDED },
   },
-  "a refund in a trigger": { body: REFUNDS, isTrigger: true, edition: 2027, expected: REFUNDED },
+  "a refund in a trigger": { body: REFUNDS, isTrigger: true, expected: REFUNDED },
   "a refund with a key, afresh": { body: REFUNDS, retry: "afresh", hasKeys: true, expected: { error: "payment", ...REFUNDED } },
   "a refund after a read, afresh": {
     body: `if ((await read()).address === "old") { await refund("refund"); throw new Error("no address"); } await post("ship");`,
@@ -136,13 +130,12 @@ const outdated = {
     hasKeys: true,
     expected: { error: "may have made a refund", payments: ["refund"], accepted: [] },
   },
-  "a refund, as released": { body: REFUNDS, edition: 2026, expected: { ...REFUNDED, accepted: ["ship"], warning: "not undone" } },
   "a time budget, afresh": { body: HAS_BUDGET, retry: "afresh", expected: { accepted: ["a", "b", "c"] } },
   "a time budget from performance.now()": { body: HAS_BUDGET.replaceAll("Date", "performance"), expected: { accepted: ["a", "b", "c"] } },
 };
 
-/** Retries that finished under release 0.1.2, and that 0.1.3 refused. @type {Record<string, Named>} */
-const released = {
+/** Retries that take another path than their first attempt. @type {Record<string, Named>} */
+const branching = {
   "a failure that is logged in another database": {
     body: `try { await post("ship"); await log("sent"); } catch (error) { await log("failed", "audit"); throw error; }`,
     expected: { logged: ["failed", "sent"], accepted: ["ship"] },
@@ -170,8 +163,7 @@ const released = {
   "a note that the step is waiting": {
     body: `if ((await read()).address === "old") { await log("waiting"); throw new Error("not ready"); } await pay("price");`,
     isEdited: true,
-    edition: 2026,
-    expected: { logged: ["waiting"], payments: ["price"] },
+    expected: { error: "afresh", logged: ["waiting"] },
   },
 };
 
@@ -179,12 +171,12 @@ const MARKS_FIRST = `if ((await read()).status === "new") await update({ status:
 const UNTIL_READY = `const { address } = await read(); ${MARKS_FIRST} if (address === "old") throw new Error("not ready"); await pay("price");`;
 const IGNORES_LOG = `${LOGS_RESPONSES.replace("log(status)", "log(status).catch(() => {})")} await pay("price");`;
 
-/** Retries that finished under release 0.1.2, and that now need the option. @type {Record<string, Named>} */
+/** Retries that need the option. @type {Record<string, Named>} */
 const refused = {
-  "a write that depends on its own absence, resumed": { body: UNTIL_READY, isEdited: true, edition: 2027, expected: { error: "afresh" } },
+  "a write that depends on its own absence, resumed": { body: UNTIL_READY, isEdited: true, expected: { error: "afresh" } },
   "a write that depends on its own absence, afresh": { body: UNTIL_READY, isEdited: true, retry: "afresh", expected: { payments: ["price"] } },
   "a log whose errors are ignored, resumed": { body: IGNORES_LOG, expected: { error: "afresh" } },
   "a log whose errors are ignored, afresh": { body: IGNORES_LOG, retry: "afresh", expected: { payments: ["price"] } },
 };
 
-export const NAMED = { ...recording, ...outdated, ...released, ...refused };
+export const NAMED = { ...recording, ...outdated, ...branching, ...refused };

@@ -15,16 +15,16 @@ function differenceOf(ending, { error, warning = "", order = {}, ...lists }) {
   }
 }
 
-/** @param {any} t @param {{ edition: number, only: string }} selection */
-export async function judgeNamed(t, { edition, only }) {
+/** @param {any} t @param {{ only: string }} selection */
+export async function judgeNamed(t, { only }) {
   const world = new World(t);
-  const all = Object.entries(NAMED).map(([name, one]) => ({ name, edition, down: { ship: 1 }, ...one }));
-  const cases = all.filter((one) => one.edition === edition && one.name.includes(only));
+  const all = Object.entries(NAMED).map(([name, one]) => ({ name, down: { ship: 1 }, ...one }));
+  const cases = all.filter((one) => one.name.includes(only));
   const runs = (await world.run(cases)).map((id, index) => ({ id, ...cases[index] }));
   const verdicts = [];
   const judge = async ({ id, name, body, retry }, expected) => {
     const ending = { ...(await world.ending(id)), logged: await world.logged(id) };
-    verdicts.push({ case: { name, edition, body, retry }, ending, fault: differenceOf(ending, expected) });
+    verdicts.push({ case: { name, body, retry }, ending, fault: differenceOf(ending, expected) });
   };
   for (const run of runs) await judge(run, run.expected);
   await t.advance("3d");

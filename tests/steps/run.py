@@ -24,13 +24,12 @@ def join(modules: list[str], main: str) -> str:
     return re.sub(r"(?m)^import .*", "", "\n".join([*parts, (HERE / main).read_text()]))
 
 
-def judge(binary: Path, edition: int, **selection: Any) -> dict[str, Any]:
+def judge(binary: Path, **selection: Any) -> dict[str, Any]:
     """Returns the result of the test for a selection of cases."""
     with tempfile.TemporaryDirectory() as project:
-        key = "" if edition == 2026 else f"edition = {edition}\n"
-        Path(project, "commons.toml").write_text(key + (HERE / "commons.toml").read_text())
+        Path(project, "commons.toml").write_text((HERE / "commons.toml").read_text())
         Path(project, "code.js").write_text(join(["body.js"], "code.js"))
-        constant = f"const selection = {json.dumps(selection | {'edition': edition})};\n"
+        constant = f"const selection = {json.dumps(selection)};\n"
         Path(project, "steps.test.js").write_text(constant + join(TEST, "steps.test.js"))
         # The first seed injects no faults of its own.
         command = [binary.resolve(), "test", "--seed", "1", "--timeout", "3600", "-o", "json"]
@@ -54,19 +53,17 @@ def main() -> int:
     parser.add_argument("--full", action="store_true", help=f"generate {FULL_BODIES} bodies instead of the sample")
     parser.add_argument("--seeds", type=int, nargs="+", help="generate the bodies of these seeds")
     parser.add_argument("--named", nargs="?", const="", metavar="TEXT", help="run the named cases with this text")
-    parser.add_argument("--edition", type=int, help="default: 2027, and for named cases also 2026")
     parser.add_argument("--retry", choices=["resume", "afresh"], help="give generated bodies only this option")
     parser.add_argument("--timeline", action="store_true", help="print every call")
     args = parser.parse_args()
     if args.named is not None:
-        editions = [args.edition] if args.edition else [2026, 2027]
-        results = [judge(args.binary, edition, only=args.named) for edition in editions]
+        results = [judge(args.binary, only=args.named)]
     else:
         seeds = args.seeds or list(range(1, 1 + (FULL_BODIES if args.full else SAMPLE_BODIES)))
         retries = [args.retry] if args.retry else ["resume", "afresh"]
         parts = [seeds[start : start + BODIES_PER_PROCESS] for start in range(0, len(seeds), BODIES_PER_PROCESS)]
         options = {"retries": retries, "isSample": not (args.full or args.seeds)}
-        results = [judge(args.binary, args.edition or 2027, seeds=part, **options) for part in parts]
+        results = [judge(args.binary, seeds=part, **options) for part in parts]
     timeline = "\n".join(line for result in results for line in result["timeline"])
     if args.timeline:
         print(timeline)

@@ -249,7 +249,3 @@ export function deliver(head, body) {
   reply.body = body;
   resolve?.(reply);
 }
-
-/** The host passes the code's edition among its variables, under a name that no user can set. */
-export const EDITION_VARIABLE = "commons:edition";
-export const edition = () => JSON.parse(host("env"))?.[EDITION_VARIABLE];

@@ -1,7 +1,5 @@
 // Node's `setImmediate`, which is a timer of 0 ms and follows the same rules.
 
-import { rules } from "./edition.js";
-
 /** @type {(callback: Function, ...args: unknown[]) => number} */
 export const setImmediate = (callback, ...args) => setTimeout(callback, 0, ...args);
 /** @type {(id: number) => void} */
@@ -11,7 +9,7 @@ export const clearImmediate = (id) => clearTimeout(id);
 const promised = (value) => new Promise((resolve) => setImmediate(resolve, value));
 Reflect.set(setImmediate, Symbol.for("nodejs.util.promisify.custom"), promised);
 
-/** Runs before a script that mentions them. In edition 2026, even `"setImmediate" in globalThis` must stay false. */
+/** Runs before a script that mentions them. */
 export function defineImmediates() {
-  if (rules().hasImmediates) Object.assign(globalThis, { setImmediate, clearImmediate });
+  Object.assign(globalThis, { setImmediate, clearImmediate });
 }

@@ -2,23 +2,21 @@
 //
 // The host calls `load` for the top level, after which it may take a snapshot, and then `start`. It then runs all promise
 // callbacks and calls `step`, until `step` has responded. An invocation ends when its response is complete, the promises
-// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers with work to do fail it, or
-// are only logged if the edition allows that. A visitor who leaves only aborts the request's signal and cancels the
-// response's stream.
+// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers with work to do fail it. A
+// visitor who leaves only aborts the request's signal and cancels the response's stream.
 
 import "./builtins.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest, prepareActors } from "./actor.js";
 import { hasReads } from "./bodies.js";
 import { newClient } from "./client.js";
 import { console, describe } from "./console.js";
-import { rules } from "./edition.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ENDPOINTS_ENTRYPOINT, answerEndpoint, checkEndpoints } from "./endpoints.js";
 import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasScriptTimers, hasTimers, host } from "./host.js";
-import { EDITION_VARIABLE, endIdleWait, fireTimersWithoutCalls, reportTimers, scriptTimers, unhandled } from "./host.js";
+import { endIdleWait, fireTimersWithoutCalls, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
@@ -48,11 +46,7 @@ const blankDelivery = new Delivery();
 /** @type {Record<string, string> | undefined} */
 let env;
 /** @type {() => Record<string, string>} */
-const environment = () => {
-  const variables = (env ??= JSON.parse(host("env")));
-  if (variables) delete variables[EDITION_VARIABLE];
-  return variables;
-};
+const environment = () => (env ??= JSON.parse(host("env")));
 /** @type {() => [string, string][]} */
 const requestHeaders = () => JSON.parse(host("headers"));
 const receivedRequest = prepareRequest(requestHeaders);
@@ -154,7 +148,7 @@ const answer = (text) => void (delivery = blankDelivery.ofText(wellFormed(text ?
 
 /** Refuses the deploy of a workflow whose top level would give each replay other values. */
 function checkTopLevel() {
-  if (!rules().refusesLosses || !host("is_unrepeatable")) return;
+  if (!host("is_unrepeatable")) return;
   throw new Error(
     "the script's top level uses the time, random values or a timer, so each replay would see other values. " +
       "Move that code into the workflow. If it is a library's, load that inside a step with import()",
@@ -166,7 +160,7 @@ function checkTopLevel() {
  * @param {{ retry?: unknown } | undefined} owner
  */
 function checkRetry(owner) {
-  if (!rules().refusesLosses || typeof owner?.retry !== "string" || ["resume", "afresh"].includes(owner.retry)) return;
+  if (typeof owner?.retry !== "string" || ["resume", "afresh"].includes(owner.retry)) return;
   throw new TypeError(`the export retry is "resume" or "afresh", not ${JSON.stringify(owner.retry)}`);
 }
 
@@ -310,7 +304,7 @@ function finishWithoutLosses(finished) {
 /** @param {Delivery} finished */
 function finish(finished) {
   // A visitor who leaves interrupts correct code too.
-  if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft && rules().refusesLosses) return finishWithoutLosses(finished);
+  if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft) return finishWithoutLosses(finished);
   if (unhandled.size) unhandled.forEach(reportRejection);
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();

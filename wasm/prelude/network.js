@@ -6,7 +6,7 @@ import { dataResponse } from "./data-url.js";
 import { decode, encode, jsonOf, wellFormed } from "./encoding.js";
 import { AbortSignal as Signals } from "./events.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
-import { Permits, edition, host, inTurn, pending, request, send } from "./host.js";
+import { Permits, host, inTurn, pending, request, send } from "./host.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
@@ -219,7 +219,7 @@ export function callWith(prefix) {
   /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
   return async function call(service, endpoint, body = {}, options = {}) {
     const failure = failureOf(service, endpoint);
-    const json = jsonOf(keepUndefined(service, endpoint, body, edition));
+    const json = jsonOf(keepUndefined(service, endpoint, body));
     const reply = await request("call", [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
     if (!reply.error) return parseReply(service, endpoint, reply);
     throw classified(failure(reply.error), prefix, service);
@@ -239,7 +239,7 @@ export function streamWith(prefix) {
    */
   return function stream(service, endpoint, body = {}, options = {}) {
     const opening = (async () => {
-      const json = jsonOf(keepUndefined(service, endpoint, body, edition));
+      const json = jsonOf(keepUndefined(service, endpoint, body));
       /** @type {any[]} */
       const signals = [options.signal, closesStreams].filter(Boolean);
       const signal = signals.length > 1 ? Signals.any(signals) : signals[0];

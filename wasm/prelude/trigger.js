@@ -4,12 +4,8 @@
 // as a step would. The host gets only the text of an exception, so one that has a status becomes a response.
 
 import { asUser } from "./as-user.js";
-import { rules } from "./edition.js";
 import { failureOf } from "./failures.js";
 import { Response, newResponse } from "./fetch.js";
-
-/** Whether a declared trigger is running. Those outlast outages in every edition. */
-let isDeclared = false;
 
 /** @param {() => [string, string][]} headers */
 const isEvent = (headers) => headers()?.some(([name, value]) => name === "commons-trigger" && value === "event");
@@ -20,7 +16,6 @@ export const isChange = (body, headers) => body[0] === "{" && isEvent(headers);
 /** @param {any} exports @param {string} body @param {Record<string, string>} env */
 export async function answerChange(exports, body, { COMMONS_ENDPOINTS: name, COMMONS_TRIGGER_OPS: ops }) {
   if (!ops) throw new TypeError("this function serves endpoints, so it cannot have a topic");
-  isDeclared = true;
   const change = JSON.parse(body);
   if (ops.split(",").includes(change.op)) {
     const result = await exports[name](change, { user: null, asUser });
@@ -38,7 +33,7 @@ export async function answerChange(exports, body, { COMMONS_ENDPOINTS: name, COM
  * @returns {Response | undefined} The response that stands for the exception, if one is needed.
  */
 export function rejectionOfEvent(error, hasSucceeded, headers) {
-  if (!isDeclared && !(rules().outlastsOutages && isEvent(headers))) return undefined;
+  if (!isEvent(headers)) return undefined;
   const { message, code, is_final } = failureOf(error, hasSucceeded).failure;
   const status = code >= 400 ? code : 500;
   if (!is_final && status >= 500) return undefined;

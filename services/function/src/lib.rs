@@ -17,3 +17,10 @@ pub use api::*;
 pub use service::endpoints::EndpointCall;
 #[cfg(feature = "implementation")]
 pub use service::service;
+
+/// What the migrations need of the implementation. It can change in any release.
+#[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::service::rows::*;
+}

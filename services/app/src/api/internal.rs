@@ -90,8 +90,7 @@ api_types! {
         pub is_spa: bool,
         /// Whether there are static files.
         pub has_files: bool,
-        /// The patterns of the paths that never fall back to `index.html` in a single-page app. This field and the
-        /// following ones are written only once format 5 is active.
+        /// The patterns of the paths that never fall back to `index.html` in a single-page app.
         #[schemars(transform = ROUTES.on())]
         pub routes: Vec<String>,
         /// The declared headers, with the most specific pattern first.
@@ -102,7 +101,7 @@ api_types! {
         pub redirects: Vec<RedirectRule>,
         /// Whether the module's response is sent before the work passed to `waitUntil` has finished.
         pub respond_early: bool,
-        /// The module's time limit in seconds, or 0 for the default. It needs format 6.
+        /// The module's time limit in seconds, or 0 for the default.
         #[schemars(transform = LONG_TIMEOUT.on())]
         pub timeout: u32,
     }
@@ -150,8 +149,7 @@ api_types! {
         /// The digest of its bytes.
         #[schemars(transform = WORD.on())]
         pub digest: String,
-        /// The length of the gzip copy that follows the file in the content, or 0 if there is none. Written since
-        /// format 5.
+        /// The length of the gzip copy that follows the file in the content, or 0 if there is none.
         #[schemars(transform = OFFSET.on())]
         pub gzip_bytes: u64,
     }

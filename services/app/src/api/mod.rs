@@ -16,45 +16,41 @@ use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpResponse, Owned};
 use service_support_guest::limit::LIMITS;
-use service_support_guest::settings::{EDITION, ENV, RELEASE, SCOPES, WORD};
+use service_support_guest::settings::{ENV, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
-use wire::{Bytes, Format, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Rfc3339, api_types, endpoints};
 
 endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
-    since(Format::V4) {
-        [RevealsCredentials, ChangesDefinitions] sensitive Handler Run(RunRequest) -> RunResponse;
-        [ChangesDefinitions, Overwrites] sensitive Handler Update(UpdateRequest) -> UpdateResponse;
-        [Grantable, RevealsCredentials] sensitive reads Handler Get(GetRequest) -> GetResponse;
-        [Grantable, RevealsCredentials] sensitive reads Handler Status(StatusRequest) -> StatusResponse;
-        [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
-        [ChangesDefinitions]
-        frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-        [Grantable] shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
-        [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
-        [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
-        [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-        [ChangesDefinitions, Overwrites]
-        Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
-        [Grantable]
-        Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
-    }
-    since(Format::V5) {
-        [ChangesDefinitions] Handler AddDomain(AddDomainRequest) -> AddDomainResponse;
-        [Grantable] reads Handler Domains(DomainsRequest) -> DomainsResponse;
-        [ChangesDefinitions] frees Handler RemoveDomain(RemoveDomainRequest) -> RemoveDomainResponse;
-        [AuditedRestoreStep] internal shared Command Attach(AttachRequest) -> Done, key(directory, "the domains");
-        internal frees shared Command Detach(DetachRequest) -> Done, key(directory, "the domains");
-        [RestoreStep] internal shared Query Attached(AttachedRequest) -> Attachments, key(directory, "the domains");
-        [RestoreStep]
-        internal shared Query ReadDomains(ReadDomainsRequest) -> Attachments, key(directory, "the domains");
-    }
+    [RevealsCredentials, ChangesDefinitions] sensitive Handler Run(RunRequest) -> RunResponse;
+    [ChangesDefinitions, Overwrites, IgnoresReadOnly(READ_ONLY)] sensitive Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, RevealsCredentials] sensitive reads Handler Get(GetRequest) -> GetResponse;
+    [Grantable, RevealsCredentials] sensitive reads Handler Status(StatusRequest) -> StatusResponse;
+    [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
+    [ChangesDefinitions]
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
+    [Grantable] shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
+    [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
+    [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
+    [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+    [ChangesDefinitions, Overwrites]
+    Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+    [Grantable]
+    Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
+    [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [ChangesDefinitions] Handler AddDomain(AddDomainRequest) -> AddDomainResponse;
+    [Grantable] reads Handler Domains(DomainsRequest) -> DomainsResponse;
+    [ChangesDefinitions] frees Handler RemoveDomain(RemoveDomainRequest) -> RemoveDomainResponse;
+    [AuditedRestoreStep] internal shared Command Attach(AttachRequest) -> Done, key(directory, "the domains");
+    internal frees shared Command Detach(DetachRequest) -> Done, key(directory, "the domains");
+    [RestoreStep] internal shared Query Attached(AttachedRequest) -> Attachments, key(directory, "the domains");
+    [RestoreStep]
+    internal shared Query ReadDomains(ReadDomainsRequest) -> Attachments, key(directory, "the domains");
 
     internal Gather Page(PageRequest) -> PageResponse, page(apps: App, 100..1000);
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query Find(FindRequest) -> Found, key name;
-    internal since(Format::V7) sensitive Query LoadFile(LoadFileRequest) -> LoadedFile, key name;
+    internal sensitive Query LoadFile(LoadFileRequest) -> LoadedFile, key name;
     [PartOfVisit] internal Query ReadContent(ReadContentRequest) -> Piece, key name;
     internal sensitive Command Store(StoreRequest) -> App, key name;
     internal Command Write(WriteRequest) -> Done, key name;
@@ -62,11 +58,11 @@ endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
     internal Command Switch(SwitchRequest) -> RollbackResponse, key name;
     internal frees Command Sweep(SweepRequest) -> Done, key name;
     internal Command Append(AppendRequest) -> Done, key name;
-    [RestoreStep] internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
+    [RestoreStep] internal Command SetId(SetIdRequest) -> Done, key name;
     [RestoreStep] internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     [RestoreStep] internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
-    internal since(Format::V4) shared Query Locate(LocateRequest) -> Owned, key id;
+    internal shared Query Locate(LocateRequest) -> Owned, key id;
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;
     internal Handler Build(BuildRequest) -> Done;
 }
@@ -78,6 +74,10 @@ fn directory<R>(_: &R) -> String {
 
 /// The longest `source`, in bytes. A larger script is deployed in an archive.
 pub const SOURCE_BYTES_MAX: usize = PIECE_BYTES;
+
+/// The fields of an [`App`] that `Update` cannot change.
+const READ_ONLY: &[&str] =
+    &["id", "region", "port", "status", "url", "backend", "created", "updated", "custom_domains", "version", "error"];
 
 const NAME: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing app name");
 const PUBLIC_ID: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing id");
@@ -128,8 +128,9 @@ api_types! {
         pub scopes: Vec<String>,
         /// The script, if the app was deployed from `source`. Only `Get` returns it.
         pub source: String,
-        /// The edition, or 0 for the default, which is 2026.
-        pub edition: i32,
+        /// Holds a position at which stored rows can have a number. It means nothing.
+        #[serde(skip)]
+        pub reserved: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
         /// The rate limits.
@@ -174,10 +175,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// The edition, 2026 or 2027. The default is 2026.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
         /// How often its module may run, such as `5/h per address`, `20/h per user` or `200/d`.
@@ -224,10 +222,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. Without it, the release stays.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
         /// The new rate limits. An empty list removes them.

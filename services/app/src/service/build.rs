@@ -41,9 +41,6 @@ async fn deploy(
         return try_module(cx, loaded, &loaded.layout, &code, logged).await;
     }
     let (bundle, branch) = bundle(cx, loaded).await?;
-    if bundle.layout.timeout > 0 && !cx.is_active(sdk::Format::V6) {
-        return Err(super::manifest::invalid("timeout needs every node to be upgraded"));
-    }
     logged.extend(bundle.notes.iter().map(|note| ("info".into(), note.clone())));
     let code = &bundle.content[..bundle.layout.code_bytes as usize];
     try_module(cx, loaded, &bundle.layout, code, logged).await?;
@@ -63,16 +60,14 @@ async fn deploy(
 /// Returns the bundle, and the branch that it came from.
 async fn bundle(cx: &Cx, loaded: &Loaded) -> Result<(Bundle, String)> {
     let Origin { repo, branch, path, uses_links, is_script } = &loaded.origin;
-    let is_format_5 = cx.is_active(sdk::Format::V5);
-    let bundle_of = move |files| Bundle::of(files, is_format_5);
     if !repo.is_empty() {
-        return Repo::parse(cx, repo, branch, path)?.files_with(cx, *uses_links, bundle_of).await;
+        return Repo::parse(cx, repo, branch, path)?.files_with(cx, *uses_links, Bundle::of).await;
     }
     let uploaded = queries::read(cx, loaded, 0, loaded.content.bytes).await?;
     let bundle = if *is_script {
-        bundle_of(Files::from([("app.js".into(), uploaded)]))?
+        Bundle::of(Files::from([("app.js".into(), uploaded)]))?
     } else {
-        archive::unpack_with(cx, uploaded, move |files| bundle_of(archive::without_top_folder(files))).await?
+        archive::unpack_with(cx, uploaded, |files| Bundle::of(archive::without_top_folder(files))).await?
     };
     Ok((bundle, String::new()))
 }

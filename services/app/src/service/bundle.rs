@@ -45,14 +45,13 @@ pub struct Bundle {
 }
 
 impl Bundle {
-    /// Builds the bundle from an archive's files. `is_format_5` says whether it may use features that older nodes
-    /// cannot read: the routes, headers and redirects of `app.toml`, and compressed copies of files.
-    pub fn of(mut files: Files, is_format_5: bool) -> Result<Bundle> {
+    /// Builds the bundle from an archive's files.
+    pub fn of(mut files: Files) -> Result<Bundle> {
         let mut manifest: Manifest = archive::take_manifest(&mut files, MANIFEST)?.unwrap_or_default();
         if manifest.module.is_none() && manifest.site.is_none() {
             (manifest.module, manifest.site) = detect(&files)?;
         }
-        let mut bundle = Bundle { layout: manifest.layout(is_format_5)?, ..Bundle::default() };
+        let mut bundle = Bundle { layout: manifest.layout()?, ..Bundle::default() };
         if let Some(module) = manifest.module {
             // Removing the module keeps it from being served as a file.
             let code = archive::relative(&module).and_then(|path| files.remove(&path));
@@ -61,7 +60,7 @@ impl Bundle {
         }
         if let Some(folder) = manifest.site {
             let inside = archive::relative(&folder).ok_or_else(|| invalid("static must be a folder of the app"))?;
-            bundle.add_files(&inside, archive::below(files, &inside), is_format_5)?;
+            bundle.add_files(&inside, archive::below(files, &inside))?;
         }
         Ok(bundle)
     }
@@ -80,10 +79,10 @@ impl Bundle {
         Ok(())
     }
 
-    fn add_files(&mut self, folder: &str, files: Files, compresses: bool) -> Result<()> {
+    fn add_files(&mut self, folder: &str, files: Files) -> Result<()> {
         // The compressed copies may use only the space that the uncompressed files leave within a version's size limit.
         let plain_bytes = self.content.len() + files.values().map(Vec::len).sum::<usize>();
-        let mut room = if compresses { (BYTES_MAX as usize).saturating_sub(plain_bytes) } else { 0 };
+        let mut room = (BYTES_MAX as usize).saturating_sub(plain_bytes);
         let is_hidden = |path: &str| path.split('/').any(|name| name.starts_with('.') && name != ".well-known");
         for (path, content) in files.into_iter().filter(|(path, _)| !is_hidden(path)) {
             let by_name = TYPES.iter().find(|(known, _)| *known == extension(&path)).map(|(_, kind)| *kind);

@@ -42,7 +42,7 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
         origin: Origin { repo: req.repo, branch: req.branch, path: req.path, ..Origin::default() },
         ..StoreRequest::default()
     };
-    change.settings.set_edition(cx, req.edition, &req.release)?;
+    change.settings.set_release(&req.release)?;
     check(cx, &req.context, &mut change)?;
     change.id = ids::claim_for(cx, &change.name).await?;
     inner::call(cx, change).await
@@ -55,7 +55,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     }
     let Loaded { app, mut settings, origin, revision, .. } = old;
     settings.limit = req.limit.unwrap_or(settings.limit);
-    settings.set_edition(&cx, req.edition, &req.release)?;
+    settings.set_release(&req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     let keeps_origin =
         count_sources(&req.repo, &req.upload, &req.source)? == 0 || req.repo == origin.repo && !req.repo.is_empty();
@@ -98,7 +98,7 @@ fn check(cx: &Cx, caller: &Context, change: &mut StoreRequest) -> Result<()> {
     origin.is_script |= !change.source.is_empty();
     (change.account, change.request_id) = (cx.account().to_string(), caller.request_id.clone());
     change.settings.check_env()?;
-    change.settings.check_rate_limits(cx)?;
+    change.settings.check_rate_limits()?;
     change.settings.authorize(cx, caller, &[])
 }
 

@@ -3,7 +3,6 @@
 use crate::api::*;
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::{Name, RData, RecordType};
-use sdk::Format;
 use sdk::fetch::{Host, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
@@ -71,9 +70,6 @@ pub async fn remove(cx: Cx, req: RemoveDomainRequest) -> Result<RemoveDomainResp
 
 /// Returns the domains of the calling account.
 pub async fn of_account(cx: &Cx) -> Result<Vec<Attachment>> {
-    if !cx.is_active(Format::V5) {
-        return Ok(vec![]);
-    }
     Ok(inner::call(cx, AttachedRequest {}).await?.attachments)
 }
 

@@ -3,7 +3,6 @@
 use super::{queries, rules};
 use crate::api::*;
 use percent_encoding::percent_decode_str;
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::http::HttpRequest;
@@ -43,8 +42,7 @@ pub fn can_get_file(request: &HttpRequest) -> bool {
 pub async fn find(cx: &Cx, name: &str, request: &HttpRequest) -> Result<LoadedFile> {
     let path = Target::of(request).path;
     let is_navigation = header(request, "accept").is_some_and(|accept| accept.contains("text/html"));
-    // Gate: one query for a site's page.
-    if cx.is_active(Format::V7) && can_get_file(request) && path.len() <= PATH_BYTES_MAX {
+    if can_get_file(request) && path.len() <= PATH_BYTES_MAX {
         return inner::call(cx, LoadFileRequest { name: name.into(), path: path.into_owned(), is_navigation }).await;
     }
     let loaded = inner::call(cx, LoadRequest::default().name(name.into())).await?;

@@ -65,7 +65,7 @@ enum Redirect {
 
 impl Manifest {
     /// Returns the part of the layout that does not depend on the files.
-    pub fn layout(&self, is_format_5: bool) -> Result<Layout> {
+    pub fn layout(&self) -> Result<Layout> {
         let health = self.health.clone().unwrap_or_else(|| "/".into());
         if !health.starts_with('/') || health.len() > HEALTH_BYTES_MAX || !health.bytes().all(|c| c.is_ascii_graphic())
         {
@@ -74,13 +74,10 @@ impl Manifest {
         if self.module.is_none() && !self.routes.is_empty() {
             return Err(invalid("routes need a module"));
         }
-        let released = Layout::default().health(health).is_spa(self.spa);
+        let layout = Layout::default().health(health).is_spa(self.spa);
         let routes = self.routes.iter().map(|route| pattern(route)).collect::<Result<_>>()?;
-        let layout = released.clone().routes(routes).headers(self.header_rules()?).redirects(self.redirect_rules()?);
+        let layout = layout.routes(routes).headers(self.header_rules()?).redirects(self.redirect_rules()?);
         let layout = layout.respond_early(self.respond_early);
-        if layout != released && !is_format_5 {
-            return Err(invalid("routes, cache, headers, redirects and respond_early need every node to be upgraded"));
-        }
         let count = layout.routes.len() + layout.headers.len() + layout.redirects.len();
         if count > RULES_MAX || wire::endpoint::encode(&layout)?.len() > RULES_BYTES_MAX {
             let kib = RULES_BYTES_MAX >> 10;

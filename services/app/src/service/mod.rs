@@ -12,7 +12,7 @@ mod ids;
 mod lookup;
 mod manifest;
 mod queries;
-mod rows;
+pub mod rows;
 mod rules;
 mod serve;
 mod versions;
@@ -20,13 +20,13 @@ mod versions;
 use crate::api::*;
 use rows::{APP, FILES, VERSIONS};
 use sdk::blob::WRONG_PLACE;
+use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::DOMAIN;
 use service_support_guest::{limit, replies, visit};
 use service_support_source::repo;
-use wire::edition::BAD_EDITION;
 
 /// Returns the `app` service.
 pub fn service() -> Service {
@@ -95,9 +95,9 @@ pub fn service() -> Service {
                 BAD_REGION,
                 BAD_REPO,
                 BAD_ENV,
-                BAD_EDITION,
+                BAD_RELEASE,
             ])
-            .refuses::<UpdateRequest>(&[MISSING_NAME, NOT_FOUND, BAD_SOURCE, BAD_REPO, BAD_ENV, BAD_EDITION, BUSY])
+            .refuses::<UpdateRequest>(&[MISSING_NAME, NOT_FOUND, BAD_SOURCE, BAD_REPO, BAD_ENV, BAD_RELEASE, BUSY])
             .refuses::<GetRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<StatusRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<DeleteRequest>(&[MISSING_NAME])

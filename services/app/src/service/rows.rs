@@ -68,8 +68,7 @@ impl Deployed for Record {
     fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
         let (shown, Origin { repo, branch, path, .. }) = (&mut self.shown, version.origin.clone());
         let settings = version.open_settings(tx)?;
-        (shown.edition, shown.release) = (settings.edition, settings.release);
-        shown.limit = settings.limit;
+        (shown.release, shown.limit) = (settings.release, settings.limit);
         (shown.repo, shown.branch, shown.path, shown.scopes) = (repo, branch, path, settings.scopes);
         Ok(())
     }

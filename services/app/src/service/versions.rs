@@ -138,9 +138,7 @@ pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     if let Some(Record { shown: App { id, name, created, .. }, .. }) = tx.get(&APP)? {
-        if tx.is_active(sdk::Format::V5) {
-            tx.send(DetachRequest::default().name(name.clone()).app_created(Some(created)))?.or_parked();
-        }
+        tx.send(DetachRequest::default().name(name.clone()).app_created(Some(created)))?.or_parked();
         tx.send(BindRequest { id, name, ..BindRequest::default() })?.or_parked();
     }
     tx.delete_all().map(|()| DeleteResponse {})

@@ -4,7 +4,6 @@ use super::*;
 use futures::FutureExt;
 use futures::executor::block_on;
 use futures::future::join_all;
-use sdk::Format;
 use service_support_memory::ContentCache;
 use service_support_memory::testing::Recorder;
 
@@ -142,16 +141,4 @@ fn a_full_cache_evicts_the_page_that_was_used_least_recently() {
     for (path, queries) in filling.into_iter().chain([("/", MISS), ("/a", HIT), ("/b", MISS)]) {
         check(&recorder, request(path, &[]), &expected, queries);
     }
-}
-
-#[test]
-fn pages_are_cached_without_the_new_query_while_older_nodes_remain() {
-    let sandbox = sandbox();
-    sandbox.set_format(Format::V6);
-    deploy(&sandbox, &[("index.html", "home")]);
-    let recorder = Recorder::new(&sandbox, service());
-    check(&recorder, request("/", &[]), "200 home", &["Load", "Find", "ReadContent"]);
-    check(&recorder, request("/", &[]), "200 home", &["Load", "Find"]);
-    sandbox.set_format(Format::V7);
-    check(&recorder, request("/", &[]), "200 home", HIT);
 }

@@ -1,7 +1,6 @@
 //! Tests the retries of signed-in visitors.
 
 use super::*;
-use sdk::Format;
 
 const UUID: &str = "6f1c2a9e-41d7-4b53-9c0e-7a8d5e3b2f10";
 const ANN: &str = r#"{"id":"ann","verified":false}"#;
@@ -17,19 +16,6 @@ fn post(sandbox: &Sandbox, key: &str, user: Option<&str>) -> String {
     match sandbox.call(ServeRequest::default().id(NAME.into()).name(NAME.into()).request(request).context(context)) {
         Ok(response) => String::from_utf8_lossy(&response.body.0).into_owned(),
         Err(error) => error.reason.to_string(),
-    }
-}
-
-#[test]
-fn a_retry_gets_the_response_from_before_apps_learnt_their_users() {
-    for key in ["1", UUID] {
-        let sandbox = sandbox();
-        sandbox.set_format(Format::V5);
-        deploy(&sandbox, &[("app.js", "one")]);
-        assert_eq!(post(&sandbox, key, None), "one");
-        sandbox.set_format(Format::V6);
-        deploy(&sandbox, &[("app.js", "two")]);
-        assert_eq!(post(&sandbox, key, Some(ANN)), "one");
     }
 }
 

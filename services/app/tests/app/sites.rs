@@ -130,18 +130,6 @@ fn an_invalid_rule_in_app_toml_fails_the_deployment_with_a_specific_error() {
 }
 
 #[test]
-fn nothing_that_an_older_node_cannot_read_is_stored_before_format_5() {
-    let (sandbox, text) = (sandbox(), "a".repeat(5000));
-    sandbox.set_format(sdk::Format::V4);
-    let error = deploy(&sandbox, &[("index.html", "home"), ("app.toml", "cache.'/*' = '1h'")]).error;
-    assert!(error.contains("upgraded"), "{error}");
-    deploy(&sandbox, &[("index.html", &text)]);
-    assert_eq!(get(&sandbox, "/", &[("accept-encoding", "gzip")]).body.0.len(), 5000);
-    sandbox.call(DeleteRequest::default().name(NAME.into())).unwrap();
-    assert!(sandbox.parked().is_empty());
-}
-
-#[test]
 fn a_project_serves_its_build_and_never_its_sources() {
     let sandbox = sandbox();
     let sources = [PACKAGE, ("index.html", "unbuilt"), ("src/main.js", "source"), ("public/index.html", "template")];

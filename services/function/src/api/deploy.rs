@@ -70,7 +70,8 @@ api_types! {
         /// name here, and it continues where the old one stops.
         #[schemars(transform = GROUP_KEY.on())]
         pub group: String,
-        /// How many attempts an event gets before it becomes a dead letter. The default is 5.
+        /// How many attempts an event gets before it becomes a dead letter. By default it is retried for a day,
+        /// unless the function refuses it.
         #[schemars(transform = ATTEMPTS.on())]
         pub max_attempts: i32,
         /// The milliseconds between an event's first failure and its second attempt. Each further failure multiplies
@@ -80,13 +81,10 @@ api_types! {
         /// The longest back-off in milliseconds. The default is one hour.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: i32,
-        /// The edition, 2026 or 2027. The default is 2026.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
-        /// Under edition 2027, a function with a topic or a schedule is private unless this is set. `private` overrides it.
+        /// A function with a topic or a schedule is private unless this is set. `private` overrides it.
         pub public: bool,
         /// How often it may be called, such as `5/h per address`, `20/h per user` or `200/d`.
         #[schemars(transform = LIMITS.on())]
@@ -133,8 +131,8 @@ api_types! {
         /// The new topic. An empty text removes it.
         #[schemars(transform = TOPIC.on())]
         pub topic: Option<String>,
-        /// Whether the function has no public URL. Without it, a function becomes private when it first has both
-        /// edition 2027 and a topic or a schedule.
+        /// Whether the function has no public URL. Without it, a function becomes private when it first gets
+        /// a topic or a schedule.
         pub private: Option<bool>,
         /// The new time limit in seconds.
         #[schemars(transform = LONG_TIMEOUT.on())]
@@ -162,10 +160,7 @@ api_types! {
         /// The longest back-off in milliseconds. 0 means the default.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: Option<i32>,
-        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. Without it, the release stays.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
         /// The new rate limits. An empty list removes them.

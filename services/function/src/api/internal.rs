@@ -8,10 +8,9 @@ use service_support_guest::http::ID;
 use service_support_guest::logs::{LINES, NUMBER};
 use service_support_guest::settings::{Settings, WORD};
 use wire::limits::Bound;
-use wire::{JsonObject, Rfc3339, api_types};
+use wire::{Rfc3339, api_types};
 
 const WHY: Bound = Bound::bytes(0, 32 << 10);
-const MESSAGE: Bound = Bound::bytes(0, 256 << 10);
 
 service_support_guest::deployment_requests!();
 
@@ -166,7 +165,7 @@ api_types! {
         pub why: String,
     }
 
-    /// Records how far a delivery of events got.
+    /// Ends a delivery of events.
     pub struct AdvanceRequest {
         /// The function's name.
         #[schemars(transform = ID.on())]
@@ -174,21 +173,12 @@ api_types! {
         /// The topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The position at which the delivery started.
+        /// The position at which the function joined its group.
         #[schemars(transform = NUMBER.on())]
         pub from: u64,
-        /// The position after the events that were handled.
-        #[schemars(transform = NUMBER.on())]
-        pub to: u64,
         /// Whether the delivery stopped because the function could not be started for the next event.
         pub is_blocked: bool,
-        /// The message of the next event, if the function failed on it.
-        #[schemars(transform = MESSAGE.on())]
-        pub failed: Option<JsonObject>,
-        /// The ordering key of that event.
-        #[schemars(transform = TEXT.on())]
-        pub key: String,
-        /// Whether a consumer group holds the position instead.
+        /// Whether the function has joined its group.
         pub is_in_group: bool,
     }
 
@@ -226,10 +216,10 @@ api_types! {
         /// The topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The position after the last event that was handled.
+        /// The position at which the function joins its group, or has joined it.
         #[schemars(transform = NUMBER.on())]
         pub after: u64,
-        /// Whether a consumer group holds the position instead.
+        /// Whether the function has joined its group.
         pub is_in_group: bool,
     }
 }

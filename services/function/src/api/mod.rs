@@ -17,38 +17,35 @@ use service_support_guest::gateway::Context;
 use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
 use service_support_guest::limit::LIMITS;
 use service_support_guest::logs::{LogLines, NUMBER};
-use service_support_guest::settings::{EDITION, ENV, FILE, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
+use service_support_guest::settings::{ENV, FILE, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
-use wire::Format;
 use wire::limits::Bound;
 use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs, StartsWork]:
-    since(Format::V4) {
-        [RevealsCredentials, ChangesDefinitions, Overwrites]
-        sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
-        [ChangesDefinitions, Overwrites]
-        sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
-        [Grantable, RunsFunction, KeepsResults, Subject("name")]
-        body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
-        [Grantable, RevealsCredentials]
-        sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
-        [Grantable, RestoreStep] Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
-        [ChangesDefinitions]
-        frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-        [Grantable] shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
-        [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
-        [Grantable] Local Runtimes(RuntimesRequest) -> RuntimesResponse;
-        [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
-        [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-        [Grantable] reads Stream Tail(TailRequest) -> LogLine;
-        [ChangesDefinitions, Overwrites]
-        Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
-        [Grantable]
-        Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
-    }
-    [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
+    [RevealsCredentials, ChangesDefinitions, Overwrites]
+    sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
+    [ChangesDefinitions, Overwrites, IgnoresReadOnly(READ_ONLY)]
+    sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, RunsFunction, KeepsResults, Subject("name")]
+    body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
+    [Grantable, RevealsCredentials]
+    sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
+    [Grantable, RestoreStep] Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
+    [ChangesDefinitions]
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
+    [Grantable] shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
+    [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
+    [Grantable] Local Runtimes(RuntimesRequest) -> RuntimesResponse;
+    [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
+    [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+    [Grantable] reads Stream Tail(TailRequest) -> LogLine;
+    [ChangesDefinitions, Overwrites]
+    Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+    [Grantable]
+    Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
+    [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [Grantable] reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key name;
@@ -62,12 +59,12 @@ endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs,
     // Its timers also fire while the account is paused, so that a trigger joins its group before its events expire.
     internal frees Command Wake(WakeRequest) -> Done, key name;
     internal Command Advance(AdvanceRequest) -> Done, key name;
-    [RestoreStep] internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
-    internal since(Format::V6) Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;
+    [RestoreStep] internal Command SetId(SetIdRequest) -> Done, key name;
+    internal Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;
     [RestoreStep] internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     [RestoreStep] internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
-    internal since(Format::V4) shared Query Resolve(ResolveRequest) -> Owned, key id;
+    internal shared Query Resolve(ResolveRequest) -> Owned, key id;
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;
     internal Handler Build(BuildRequest) -> Done;
     internal Handler Fire(FireRequest) -> Done;
@@ -84,6 +81,13 @@ pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
 pub const BAD_SCHEDULE: Reason = Reason::bad_request("bad_schedule");
 /// The function has no version that compiled.
 pub const NOT_DEPLOYED: Reason = Reason::conflict("not_deployed");
+
+/// The fields of a [`Func`] that `Update` cannot change.
+#[rustfmt::skip]
+const READ_ONLY: &[&str] = &[
+    "id", "repo", "branch", "subfolder", "region", "status", "url", "created", "updated", "version", "error",
+    "consumer_group",
+];
 
 const NAME: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "Missing name");
 const PUBLIC_ID: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing id");
@@ -155,8 +159,9 @@ api_types! {
         pub max_backoff_ms: i32,
         /// The full name of its group in the `event` service, such as `function:pay`, if it has one.
         pub consumer_group: String,
-        /// The edition, or 0 for the default, which is 2026.
-        pub edition: i32,
+        /// Holds a position at which stored rows can have a number. It means nothing.
+        #[serde(skip)]
+        pub reserved: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
         /// The rate limits.
@@ -189,8 +194,7 @@ api_types! {
         /// The JSON object that it responded with. Any other value or text is under `result`.
         pub response: JsonObject,
         /// The status that it responded with. It is present only with `any_status`.
-        // The field is not in the schema, because every reply would then include it. Adding it with `extends` would
-        // rename the internal endpoint for end users, and nodes of two releases must agree on that name.
+        // The field is not in the schema, because every reply would then include it.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[schemars(skip)]
         pub status: Option<i32>,

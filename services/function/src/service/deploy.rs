@@ -17,8 +17,6 @@ use service_support_guest::engine::Language;
 use service_support_guest::gateway::Context;
 use service_support_guest::run::Guest;
 use service_support_guest::settings::{Settings, language, scopes_for};
-use wire::Format;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";
@@ -51,10 +49,10 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .memory(req.memory.unsigned_abs())
         .end_users(req.end_users)
         .limit(req.limit)
-        .respond_early(req.respond_early);
-    settings.set_file(cx, req.file);
-    settings.set_edition(cx, req.edition, &req.release)?;
-    let private = req.private || !req.public && is_private_by_default(&settings, &req.schedule, &req.topic);
+        .respond_early(req.respond_early)
+        .file(req.file);
+    settings.set_release(&req.release)?;
+    let private = req.private || !req.public && is_private_by_default(&req.schedule, &req.topic);
     let change = StoreRequest {
         name: name.into(),
         upload: req.upload,
@@ -89,17 +87,17 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     settings.limit = req.limit.unwrap_or(settings.limit);
     // New code does not inherit the name of the old.
     if !req.file.is_empty() || !req.source.is_empty() || !req.upload.is_empty() {
-        settings.set_file(&cx, req.file);
+        settings.file = req.file;
     }
-    settings.set_edition(&cx, req.edition, &req.release)?;
+    settings.set_release(&req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };
     }
     let Func { name, id, repo, branch, subfolder, region, schedule, topic, private, .. } = function;
-    let had_default = is_private_by_default(&old.settings, &schedule, &topic);
+    let had_default = is_private_by_default(&schedule, &topic);
     let (schedule, topic) = (req.schedule.unwrap_or(schedule), req.topic.unwrap_or(topic));
-    let becomes_private = !had_default && is_private_by_default(&settings, &schedule, &topic);
+    let becomes_private = !had_default && is_private_by_default(&schedule, &topic);
     let triggers = Triggers {
         schedule,
         topic,
@@ -118,8 +116,8 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
 }
 
 /// Returns whether a function must ask for a public URL, at which anybody could imitate its trigger.
-fn is_private_by_default(settings: &Settings, schedule: &str, topic: &str) -> bool {
-    settings.rules().triggers_are_private && !(schedule.trim().is_empty() && topic.is_empty())
+fn is_private_by_default(schedule: &str, topic: &str) -> bool {
+    !schedule.trim().is_empty() || !topic.is_empty()
 }
 
 /// Checks and stores a version. The code comes from `source`, or from the upload or repository that `change` names. If
@@ -130,18 +128,14 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         return Err(BAD_SOURCE.because("source and upload: give only one of them"));
     }
     change.settings.check_env()?;
-    change.settings.check_rate_limits(cx)?;
-    change.settings.check_timeout(cx)?;
-    if change.settings.respond_early && !cx.is_active(Format::V5) {
-        return Err(UPGRADE_PENDING.refuse("respond_early needs format 5: upgrade every node, then try again"));
-    }
+    change.settings.check_rate_limits()?;
     let triggers = &mut change.triggers;
     triggers.schedule = triggers.schedule.trim().into();
     if !triggers.schedule.is_empty() {
         Schedule::parse(&triggers.schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
     }
     triggers.settings.group = normal(&triggers.settings.group);
-    triggers.settings.check(cx)?;
+    triggers.settings.check()?;
     authorize(cx, caller, &change.settings, &triggers.topic)?;
     let wanted_id = ids::wanted(cx, &change.name, triggers.private).await?;
     if !source.is_empty() || !change.upload.is_empty() {

@@ -35,5 +35,5 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
     if response.status >= 500 {
         return Err(FAILED.because(format!("function failed: status {}", response.status)));
     }
-    invoke::reply(cx, response, req.any_status)
+    invoke::reply(response, req.any_status)
 }

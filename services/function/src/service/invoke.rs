@@ -14,7 +14,7 @@ use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
 use service_support_guest::limit::{self, Client, Usage};
 use service_support_guest::replies::{GuestService, Retriable};
-use service_support_guest::run::{FAILED_WITH_STATUS, Guest, hide_details};
+use service_support_guest::run::{Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
 use wire::endpoint::property::Property;
@@ -93,13 +93,13 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
         count(cx, &loaded, &effects, None).await?;
         run(cx, &context, &loaded, post(cx, request), effects).await
     };
-    reply(cx, invocation.announce_and_run(attempt).await?, any_status)
+    reply(invocation.announce_and_run(attempt).await?, any_status)
 }
 
 /// Turns the function's response into the reply of `Call`.
-pub fn reply(cx: &Cx, response: HttpResponse, any_status: bool) -> Result<CallResponse> {
+pub fn reply(response: HttpResponse, any_status: bool) -> Result<CallResponse> {
     let status = Some(response.status);
-    let with_status = |error| FailedAt::attach(error, cx.is_active(sdk::Format::V6), |at| at.status = status);
+    let with_status = |error| FailedAt::attach(error, |at| at.status = status);
     let response = if any_status { response } else { succeeded(response).map_err(with_status)? };
     let reply = CallResponse::default().status(any_status.then_some(response.status.into()));
     let is_json = response.headers.iter().any(|header| header.name == "content-type" && is_json(&header.value));
@@ -222,5 +222,5 @@ pub fn succeeded(response: HttpResponse) -> Result<HttpResponse> {
         return Ok(response);
     }
     let body: String = String::from_utf8_lossy(&response.body.0).chars().take(QUOTED_CHARS_MAX).collect();
-    Err(FAILED.because(format!("{FAILED_WITH_STATUS}{}: {body}", response.status)))
+    Err(FAILED.because(format!("function failed: status {}: {body}", response.status)))
 }

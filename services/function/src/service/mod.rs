@@ -7,7 +7,7 @@ mod ids;
 mod invoke;
 mod queries;
 mod repo;
-mod rows;
+pub mod rows;
 mod subscription;
 mod triggers;
 mod versions;
@@ -16,12 +16,12 @@ use crate::api::*;
 use rows::{FUNCTION, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
+use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
 use service_support_guest::{limit, replies, visit};
-use wire::edition::BAD_EDITION;
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,
@@ -32,7 +32,7 @@ const CHANGE_ERRORS: &[Reason] = &[
     BAD_REGION,
     BAD_RUNTIME,
     BAD_ENV,
-    BAD_EDITION,
+    BAD_RELEASE,
     BAD_SCHEDULE,
     BAD_TRIGGER,
     BAD_REPO,
@@ -48,7 +48,6 @@ const CALL_ERRORS: &[Reason] = &[
     NOT_DEPLOYED,
     TOO_DEEP,
     BAD_ENV,
-    BAD_EDITION,
     BAD_CODE,
     FAILED,
     limit::LIMIT_REACHED,

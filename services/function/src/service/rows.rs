@@ -19,9 +19,9 @@ pub struct Record {
     pub newest: i32,
     /// The triggers of the newest version, while that version is being compiled.
     pub pending: Option<Triggers>,
-    /// The position in the topic after the last event that was handled, or at which it joined its group.
+    /// The position in the topic at which it joins its group, or has joined it.
     pub position: u64,
-    /// How often the function has failed on the next event, unless its group counts that.
+    /// How often the function has failed on the next event before it joins its group.
     pub failures: u32,
 }
 
@@ -67,8 +67,7 @@ impl Deployed for Record {
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
         (shown.end_users, shown.respond_early) = (settings.end_users, settings.respond_early);
         (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
-        (shown.edition, shown.release) = (settings.edition, settings.release);
-        shown.limit = settings.limit;
+        (shown.release, shown.limit) = (settings.release, settings.limit);
         (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
         Ok(())
     }

@@ -1,15 +1,13 @@
 //! Keeps a function in the consumer group of its topic. [`service_event::trigger`] describes the protocol.
 //!
-//! Before format 7 a function kept its own position and counted its own failures. It hands both to its group at the
-//! first opportunity, and its `consumer_group` is empty until then. An import of older data makes it do so again.
+//! A function that was stored before format 7 has its own position and its own count of failures, and its
+//! `consumer_group` is empty. It hands both to its group at the first opportunity.
 
 use super::invoke::label;
 use super::rows::Record;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use service_event::trigger::{SubscribeRequest, TriggerSettings, UnsubscribeRequest};
-use service_support_guest::edition::Rules;
 use service_support_guest::triggers::{EVENTS, is_running};
 
 impl Func {
@@ -23,26 +21,15 @@ impl Func {
         (self.backoff_ms, self.max_backoff_ms) = (new.backoff_ms, new.max_backoff_ms);
     }
 
-    /// Declared triggers are newer than edition 2027, so they always do.
-    pub(super) fn outlasts_outages(&self) -> bool {
-        Rules::of(self.edition).outlasts_outages || service_event::changes::is_topic(&self.topic)
-    }
-
     pub(super) fn is_in_group(&self) -> bool {
         !self.consumer_group.is_empty()
     }
 }
 
-/// Returns whether triggers read their topics through consumer groups.
-pub fn uses_groups(tx: &Tx) -> bool {
-    // Gate: consumer groups for functions.
-    tx.is_active(Format::V7)
-}
-
 /// Moves the function's own position to its group, if it has one. Returns whether the record has changed.
 pub fn convert(tx: &mut Tx, record: &mut Record) -> Result<bool> {
     let shown = &record.shown;
-    if shown.topic.is_empty() || shown.version == 0 || shown.is_in_group() || !uses_groups(tx) {
+    if shown.topic.is_empty() || shown.version == 0 || shown.is_in_group() {
         return Ok(false);
     }
     // The group delivers the events of an unfinished batch again, under the same request ids.
@@ -69,7 +56,6 @@ pub fn end(tx: &mut Tx, record: &mut Record) -> Result<()> {
 
 fn request(tx: &Tx, record: &Record) -> Result<SubscribeRequest> {
     let request = SubscribeRequest::default().topic(record.shown.topic.clone()).consumer(label(tx.key()));
-    let request =
-        request.version(record.shown.version.unsigned_abs()).outlasts_outages(record.shown.outlasts_outages());
+    let request = request.version(record.shown.version.unsigned_abs());
     Ok(request.settings(record.shown.trigger_settings()).after(record.position).is_busy(is_running(tx, EVENTS)?))
 }

@@ -3,8 +3,6 @@
 //! The function is the consumer of a [group](subscription). The `event` service sends `Wake` when the group has an
 //! event. `Wake` starts the job `Consume`, which passes events to the function in order and ends with `Advance`. That
 //! command asks for the next `Wake`.
-//!
-//! Until format 7 is active there is no group. `Advance` then also stores the position, and schedules retries.
 
 use super::rows::{FUNCTION, Record};
 use super::{invoke, subscription};
@@ -12,12 +10,10 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
-use sdk::{Format, JobState, Retry, is_account_blocked};
+use sdk::{JobState, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::trigger::{EarlierForm, SettleRequest, TriggerSettings, peek};
-use service_event::{
-    AfterRequest, CausesRequest, ConsumeResponse, LagRequest, PublishRequest, TRIES_MAX, WatchRequest,
-};
+use service_event::trigger::{EarlierForm, SettleRequest, peek};
+use service_event::{LagRequest, TopicEvent};
 use service_support_common::inner;
 use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::directory::normal;
@@ -45,8 +41,6 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
         shown.schedule = new.schedule;
         start_schedule(tx, &shown.schedule, TickRequest::default().name(tx.key().into()))?;
     }
-    // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
-    let has_groups = subscription::uses_groups(tx) || shown.is_in_group() || new.settings != TriggerSettings::default();
     let (is_moved, is_reconfigured) = (is_first || shown.topic != new.topic, shown.trigger_settings() != new.settings);
     if is_moved {
         subscription::end(tx, record)?;
@@ -54,15 +48,14 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
         tx.cancel_job(EVENTS)?;
         tx.cancel_timer(EVENTS)?;
     }
-    if has_groups && !record.shown.topic.is_empty() {
+    if !record.shown.topic.is_empty() {
         record.shown.consumer_group = new.settings.group_of(&invoke::label(tx.key()));
     }
     record.shown.set_trigger_settings(new.settings);
     if is_moved || is_reconfigured {
-        return watch(tx, record);
+        watch(tx, record)?;
     }
-    // Set the `REWATCH` timer here too, because a function that an earlier release deployed does not have it.
-    rewatch_later(tx, record)
+    Ok(())
 }
 
 /// Handles the schedule's timer. All firings that were missed during an outage or a pause are merged into one call.
@@ -75,12 +68,8 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     if is_running(tx, SCHEDULE)? {
         warn(tx, "a scheduled call was skipped, because the previous one is still running".into())?;
     } else {
-        let (fire, is_upgraded) = (FireRequest { name: req.name.clone(), time }, tx.is_active(Format::V6));
-        let started = tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 20]))?;
-        // An older node would take the report for another scheduled time.
-        if is_upgraded {
-            started.if_failed(req)?;
-        }
+        let fire = FireRequest { name: req.name.clone(), time };
+        tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 20]))?.if_failed(req)?;
     }
     Ok(Done {})
 }
@@ -104,18 +93,11 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     if record.shown.topic.is_empty() || record.shown.version == 0 {
         return Ok(Done {});
     }
-    if tx.fired().is_some() {
-        report_long_pause(tx, &record)?;
-        if !record.shown.is_in_group() {
-            rewatch_later(tx, &record)?;
-        }
-    }
     if !req.why.is_empty() {
         wake_after(tx, BLOCKED_WAIT)?;
     } else if !is_waiting && tx.job(EVENTS)? != Some(JobState::Running) {
-        if subscription::convert(tx, &mut record)? {
-            tx.put(&FUNCTION, &record)?;
-            rewatch_later(tx, &record)?;
+        if !record.shown.is_in_group() {
+            join_group(tx, &mut record)?;
         } else if !is_running(tx, EVENTS)? {
             tx.start(EVENTS, position_of(record), Retry::never())?.if_failed(req)?;
         }
@@ -124,14 +106,13 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
 }
 
 pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
-    if !req.is_in_group {
-        return Box::pin(consume_without_group(job, req)).await;
-    }
     let ConsumeRequest { name, topic, after, is_in_group } = req;
     let (until, mut is_blocked) = (job.node_context().now().plus(BATCH_TIME), false);
     // A repeated job finds other events, so the calls of each attempt have request ids of their own.
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
-    for _ in 0..BATCH_MAX {
+    // A job that was stored before format 7 delivers nothing, and its `Advance` makes the function join its group.
+    let batch_max = if is_in_group { BATCH_MAX } else { 0 };
+    for _ in 0..batch_max {
         let Some(mut delivery) = peek(&cx, &topic, &invoke::label(&name)).await? else { break };
         let loaded = cx.call(LoadRequest::default().name(name.clone())).await?;
         if loaded.function.topic != topic || job.node_context().now() >= until {
@@ -167,7 +148,7 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             cx.call(AppendRequest { name: name.clone(), lines: logs::lines(vec![("warn".into(), line)]) }).await?;
         }
     }
-    let end = AdvanceRequest { name, topic, from: after, to: after, is_blocked, is_in_group, ..Default::default() };
+    let end = AdvanceRequest { name, topic, from: after, is_blocked, is_in_group };
     cx.call(end).await.map(drop)
 }
 
@@ -176,7 +157,7 @@ async fn handle(
     job: &Job,
     loaded: &Loaded,
     origin: &str,
-    event: &ConsumeResponse,
+    event: &TopicEvent,
     earlier: &[EarlierForm],
     cause: Cause,
     report: &mut SettleRequest,
@@ -199,69 +180,20 @@ async fn handle(
     .await
 }
 
-async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, .. }: ConsumeRequest) -> Result<()> {
-    let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
-    // The events of a batch have consecutive positions, so count back from the last one. The batch may not start right
-    // at `after`, because older events may have expired.
-    let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
-    let mut progress = AdvanceRequest { name, topic, from: after, to: start, ..AdvanceRequest::default() };
-    let gap = batch.events.first().filter(|first| first.gap);
-    let gap = gap.and_then(|first| describe_gap(&progress.topic, after, start, first.timestamp));
-    if let Some(line) = gap {
-        let append = AppendRequest { name: progress.name.clone(), lines: logs::lines(vec![("warn".into(), line)]) };
-        job.under(&format!(" gap {} {}", job.id(), job.attempt())).call(append).await?;
-    }
-    let until = job.node_context().now().plus(BATCH_TIME);
-    batch.events.truncate(BATCH_MAX);
-    let mut causes = read_causes(&job, CausesRequest::of(&progress.topic, &batch.events)).await.contexts.into_iter();
-    for event in batch.events {
-        let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
-        if loaded.function.topic != progress.topic || loaded.function.is_in_group() || job.node_context().now() >= until
-        {
-            break;
-        }
-        let cause = Cause { context: causes.next().unwrap_or_default(), lineage: 0 };
-        match handle(&job, &loaded, &progress.name, &event, &[], cause, &mut SettleRequest::default()).await {
-            Ok(()) => progress.to += 1,
-            // The job waits for the account. If it has made progress, it stores that, and the next job waits.
-            Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),
-            Err(error) if is_account_blocked(&error) => break,
-            Err(error) => {
-                progress.is_blocked = error.outcome == Outcome::NotRun;
-                (progress.failed, progress.key) = ((!progress.is_blocked).then_some(event.message), event.key);
-                break;
-            }
-        }
-    }
-    job.call(progress).await.map(drop)
-}
-
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
     let is_current = |record: &Record| {
         record.shown.topic == req.topic && record.position == req.from && record.shown.is_in_group() == req.is_in_group
     };
     let Some(mut record) = tx.get(&FUNCTION)?.filter(is_current) else { return Ok(Done {}) };
     tx.cancel_job(EVENTS)?;
-    if req.is_in_group {
-        let next = if req.is_blocked { wake_after(tx, BLOCKED_WAIT) } else { watch(tx, &record) };
-        return next.map(|()| Done {});
+    if !req.is_in_group {
+        join_group(tx, &mut record)?;
+    } else if req.is_blocked {
+        wake_after(tx, BLOCKED_WAIT)?;
+    } else {
+        watch(tx, &record)?;
     }
-    report_long_pause(tx, &record)?;
-    let earlier = if req.to == req.from { record.failures } else { 0 };
-    (record.position, record.failures) = (req.to, earlier + u32::from(req.failed.is_some()));
-    match req.failed {
-        Some(message) if record.failures >= TRIES_MAX => {
-            let topic = format!("{}.dead", req.topic);
-            warn(tx, format!("an event failed {TRIES_MAX} times, and was moved to the topic {topic}"))?;
-            tx.send(PublishRequest { topic, message, key: req.key })?.or_parked();
-            (record.position, record.failures) = (req.to + 1, 0);
-            watch(tx, &record)?;
-        }
-        Some(_) => wake_after(tx, Duration::from_secs(1 << (2 * earlier)))?,
-        None if req.is_blocked => wake_after(tx, BLOCKED_WAIT)?,
-        None => watch(tx, &record)?,
-    }
-    tx.put(&FUNCTION, &record).map(|()| Done {})
+    Ok(Done {})
 }
 
 /// Runs the function, and treats an error status as a failure. If the code does not repeat the writes of an earlier
@@ -292,10 +224,8 @@ async fn trigger(
             _ => break result.inspect_err(|error| report.is_final = retries::is_final(error))?,
         }
     };
-    if loaded.function.outlasts_outages() {
-        report.is_refusal = retries::is_refusal(response.status);
-        report.is_final = response.headers.iter().any(|header| header.name == FINAL_HEADER);
-    }
+    report.is_refusal = retries::is_refusal(response.status);
+    report.is_final = response.headers.iter().any(|header| header.name == FINAL_HEADER);
     let Err(error) = invoke::succeeded(response) else { return Ok(()) };
     let lines = logs::lines(vec![("error".into(), error.detail.clone())]);
     invoke::append(cx, &context, &loaded.function.name, lines).await;
@@ -339,22 +269,34 @@ pub async fn read_backlog(cx: Cx, req: BacklogRequest) -> Result<BacklogResponse
 }
 
 /// Renews the watch, unless a retry will do so. That retry may be paused in a restored account, and must not start.
-pub fn watch_again(tx: &mut Tx, record: &Record) -> Result<()> {
-    if tx.timer(EVENTS)?.is_some() { Ok(()) } else { watch(tx, record) }
+pub fn watch_again(tx: &mut Tx, record: &mut Record) -> Result<()> {
+    if tx.timer(EVENTS)?.is_some() {
+        return Ok(());
+    }
+    if record.shown.is_in_group() { watch(tx, record) } else { join_group(tx, record) }
 }
 
 fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
     if record.shown.is_in_group() {
         subscription::renew(tx, record)?;
-    } else if !record.shown.topic.is_empty() {
-        let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
-        tx.send(watch.after(record.position))?.or_parked();
     }
     rewatch_later(tx, record)
 }
 
+/// Moves the position that a function has stored before format 7 to its group.
+fn join_group(tx: &mut Tx, record: &mut Record) -> Result<()> {
+    if !subscription::convert(tx, record)? {
+        return Ok(());
+    }
+    if let Some(line) = describe_long_pause(tx, &record.shown.topic)? {
+        warn(tx, line)?;
+    }
+    tx.put(&FUNCTION, record)?;
+    rewatch_later(tx, record)
+}
+
 fn rewatch_later(tx: &mut Tx, record: &Record) -> Result<()> {
-    if record.shown.topic.is_empty() || !tx.is_active(Format::V5) {
+    if record.shown.topic.is_empty() {
         return tx.cancel_timer(REWATCH);
     }
     tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))
@@ -362,12 +304,6 @@ fn rewatch_later(tx: &mut Tx, record: &Record) -> Result<()> {
 
 fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {
     tx.set_timer(EVENTS, tx.now().plus(wait), WakeRequest::default().name(tx.key().into()))
-}
-
-fn report_long_pause(tx: &mut Tx, record: &Record) -> Result<()> {
-    describe_long_pause(tx, &record.shown.topic)?
-        .filter(|_| !record.shown.is_in_group())
-        .map_or(Ok(()), |line| warn(tx, line))
 }
 
 fn warn(tx: &mut Tx, text: String) -> Result<()> {

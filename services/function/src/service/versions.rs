@@ -91,11 +91,10 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
 }
 
-/// Switches to a version, and tells the trigger's group if that can affect its retries.
+/// Switches to a version, and tells the trigger's group, which may then retry its waiting events early.
 fn activate(tx: &mut Tx, record: &mut Record, number: i32, version: &StoredVersion) -> Result<()> {
-    let outlasted_outages = record.shown.outlasts_outages();
     record.activate(tx, number, version)?;
-    if record.shown.is_in_group() && (outlasted_outages || record.shown.outlasts_outages()) {
+    if record.shown.is_in_group() {
         subscription::renew(tx, record)?;
     }
     Ok(())
@@ -121,9 +120,9 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 
 /// Registers the function again with its public id and its topic, which may have lost it.
 pub fn register_again(tx: &mut Tx) -> Result<Vec<String>> {
-    let Some(record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
+    let Some(mut record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
     if record.shown.version > 0 {
-        triggers::watch_again(tx, &record)?;
+        triggers::watch_again(tx, &mut record)?;
     }
     let (Func { id, name, .. }, account) = (record.shown, tx.scope().caller.to_string());
     ids::send_binding(tx, BindRequest { id, name, account, is_used: true })?;

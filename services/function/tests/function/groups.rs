@@ -2,7 +2,6 @@
 
 use super::triggers::{Both, requests};
 use super::*;
-use sdk::Format;
 use service_event::{DeadLetter, DeadLettersRequest, ReplayDeadLettersRequest};
 
 /// Code that pays, and then fails or succeeds.
@@ -13,7 +12,7 @@ fn consumer(name: &str, code: &str) -> DeployRequest {
     script(code).name(name.into()).topic("orders".into())
 }
 
-fn letters(both: &Both) -> Vec<DeadLetter> {
+pub fn letters(both: &Both) -> Vec<DeadLetter> {
     both.events.call(DeadLettersRequest::default().topic("orders".into())).unwrap().dead_letters
 }
 
@@ -24,13 +23,13 @@ fn replay(both: &mut Both, group: &str) {
 }
 
 /// Counts the debits that have different request ids.
-fn payments(both: &Both) -> usize {
+pub fn payments(both: &Both) -> usize {
     both.gateway.calls().iter().map(|call| &call.request_id).collect::<std::collections::BTreeSet<_>>().len()
 }
 
 #[test]
 fn a_dead_letter_has_its_error_and_is_replayed_to_its_function_alone() {
-    let mut both = Both::new(Format::V7);
+    let mut both = Both::new();
     both.functions.call(consumer("hello", FAILS).max_attempts(3).backoff_ms(10_000).max_backoff_ms(20_000)).unwrap();
     both.functions.call(consumer("other", "a")).unwrap();
     both.publish(json!({}));
@@ -47,31 +46,12 @@ fn a_dead_letter_has_its_error_and_is_replayed_to_its_function_alone() {
 }
 
 #[test]
-fn a_conversion_in_the_middle_of_a_retry_keeps_the_attempts_waits_and_request_ids() {
-    for upgrade in 0..6 {
-        let mut both = Both::new(Format::V6);
-        both.functions.call(consumer("hello", "a")).unwrap();
-        both.publish(serde_json::from_str(FAILS).unwrap());
-        both.publish(json!({}));
-        for (step, (seconds, calls)) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)].into_iter().enumerate() {
-            if step == upgrade {
-                both.set_format(Format::V7);
-            }
-            both.run(seconds);
-            assert_eq!(requests(&both.functions).len(), calls, "upgrade {upgrade}, step {step}");
-        }
-        assert_eq!((letters(&both)[0].attempts, payments(&both)), (5, 1));
-    }
-}
-
-#[test]
 fn a_rename_in_the_middle_of_a_retry_loses_no_event_and_repeats_no_payment() {
-    for (format, group) in [(Format::V7, "old"), (Format::V7, ""), (Format::V6, "old"), (Format::V6, "")] {
-        let mut both = Both::new(format);
+    for group in ["old", ""] {
+        let mut both = Both::new();
         both.functions.call(consumer("old", FAILS)).unwrap();
         (1..=2).for_each(|n| both.publish(json!({ "n": n })));
         both.run(0);
-        both.set_format(Format::V7);
         both.functions.call(consumer("hello", WORKS).group(group.into())).unwrap();
         both.functions.call(DeleteRequest::default().name("old".into())).unwrap();
         both.run(0);
@@ -80,14 +60,14 @@ fn a_rename_in_the_middle_of_a_retry_loses_no_event_and_repeats_no_payment() {
             assert!(requests(&both.functions).is_empty() && letters(&both).iter().all(|letter| letter.abandoned));
             replay(&mut both, "function:old");
         }
-        assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#], "{format:?} {group}");
-        assert_eq!((payments(&both), letters(&both)), (2, vec![]), "{format:?} {group}");
+        assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#], "{group}");
+        assert_eq!((payments(&both), letters(&both)), (2, vec![]), "{group}");
     }
 }
 
 #[test]
 fn an_event_that_expires_while_the_function_is_paused_can_be_replayed() {
-    let mut both = Both::new(Format::V7);
+    let mut both = Both::new();
     both.functions.call(consumer("hello", "a")).unwrap();
     both.run(0);
     both.publish(json!({"n": 1}));
@@ -101,7 +81,7 @@ fn an_event_that_expires_while_the_function_is_paused_can_be_replayed() {
 #[test]
 fn events_take_effect_once_despite_a_node_loss_at_any_point() {
     for calls in 0..20 {
-        let mut both = Both::new(Format::V7);
+        let mut both = Both::new();
         both.functions.call(consumer("hello", WORKS)).unwrap();
         (1..=2).for_each(|n| both.publish(json!({ "n": n })));
         both.functions.lose_node_after(calls);
@@ -112,12 +92,11 @@ fn events_take_effect_once_despite_a_node_loss_at_any_point() {
 }
 
 #[test]
-fn settings_are_checked_and_need_format_7() {
-    let both = Both::new(Format::V6);
+fn settings_are_checked() {
+    let both = Both::new();
     for (request, reason) in [
         (consumer("hello", "a").group("function:old".into()), "bad_trigger"),
         (consumer("hello", "a").backoff_ms(2).max_backoff_ms(1), "bad_trigger"),
-        (consumer("hello", "a").max_attempts(9), "upgrade_pending"),
     ] {
         assert_eq!(both.functions.call(request).unwrap_err().reason, reason);
     }

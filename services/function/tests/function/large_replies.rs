@@ -2,7 +2,6 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use sdk::Format;
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -31,21 +30,18 @@ impl Gateway for LargeReads {
 
 #[test]
 fn a_large_reply_is_stored_encrypted_from_the_next_write_until_the_success() {
-    for (format, is_stored) in [(Format::V7, true), (Format::V6, false)] {
-        let ((sandbox, _), reads) = (sandbox(), Arc::new(LargeReads::default()));
-        sandbox.set_format(format);
-        sandbox.provide(Arc::new(SharedGateway(reads.clone())));
-        sandbox.call(script("a")).unwrap();
-        let rows = sandbox.row_count();
-        let attempt = |calls: &[&str], fails: bool| {
-            sandbox.call(change(&json!({"calls": calls, "fail": fails}).to_string())).unwrap();
-            let context = Context { request_id: "one".into(), ..Context::default() };
-            assert_eq!(sandbox.call(CallRequest::default().name("hello".into()).context(context)).is_err(), fails);
-            (reads.0.swap(0, Ordering::Relaxed), sandbox.row_count() >= rows + ROWS)
-        };
-        assert_eq!(attempt(&["Read"], true), (1, false));
-        assert_eq!(attempt(&["Read", "Debit"], true), (1, is_stored));
-        assert!(!sandbox.dump().concat().contains("private private"));
-        assert_eq!(attempt(&["Read", "Debit"], false), (u32::from(!is_stored), false));
-    }
+    let ((sandbox, _), reads) = (sandbox(), Arc::new(LargeReads::default()));
+    sandbox.provide(Arc::new(SharedGateway(reads.clone())));
+    sandbox.call(script("a")).unwrap();
+    let rows = sandbox.row_count();
+    let attempt = |calls: &[&str], fails: bool| {
+        sandbox.call(change(&json!({"calls": calls, "fail": fails}).to_string())).unwrap();
+        let context = Context { request_id: "one".into(), ..Context::default() };
+        assert_eq!(sandbox.call(CallRequest::default().name("hello".into()).context(context)).is_err(), fails);
+        (reads.0.swap(0, Ordering::Relaxed), sandbox.row_count() >= rows + ROWS)
+    };
+    assert_eq!(attempt(&["Read"], true), (1, false));
+    assert_eq!(attempt(&["Read", "Debit"], true), (1, true));
+    assert!(!sandbox.dump().concat().contains("private private"));
+    assert_eq!(attempt(&["Read", "Debit"], false), (0, false));
 }

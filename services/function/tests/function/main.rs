@@ -5,6 +5,7 @@ mod groups;
 mod large_replies;
 mod rates;
 mod retries;
+mod stored_triggers;
 mod triggers;
 
 use sdk::{Bytes, JsonObject, Reason, Result, Sandbox};
@@ -19,7 +20,7 @@ use std::time::Duration;
 /// The fake engine refuses the code `broken`, and throws for a request with `fail`. It logs each request, calls the
 /// endpoints of `wallet` that the request's `calls` names, and responds with its code and environment.
 fn sandbox() -> (Sandbox, FakeGateway) {
-    let (sandbox, gateway) = (Sandbox::new(service()), FakeGateway::default());
+    let (sandbox, gateway) = (Sandbox::new(service().command(stored_triggers::store)), FakeGateway::default());
     sandbox.provide(Arc::new(gateway.shared()));
     sandbox.provide(Arc::new(engine(|code, invocation| {
         let body = invocation.request.as_ref().map(|request| String::from_utf8_lossy(&request.body.0).into_owned());
@@ -294,12 +295,9 @@ fn a_reader_that_is_ahead_of_a_restored_log_misses_no_new_line() {
 }
 
 #[test]
-fn respond_early_needs_format_5_and_is_stored_per_version() {
+fn respond_early_is_stored_per_version() {
     let (sandbox, _) = sandbox();
-    sandbox.set_format(wire::Format::V4);
-    assert_eq!(sandbox.call(script("one").respond_early(true)).unwrap_err().reason, "upgrade_pending");
     sandbox.call(script("one")).unwrap();
-    sandbox.set_format(wire::Format::V5);
     sandbox.call(change("two").respond_early(Some(true))).unwrap();
     sandbox.call(change("three")).unwrap();
     assert!(described(&sandbox).respond_early);
@@ -308,37 +306,32 @@ fn respond_early_needs_format_5_and_is_stored_per_version() {
 }
 
 #[test]
-fn the_edition_needs_format_7_and_is_stored_per_version() {
-    let (sandbox, _) = sandbox();
-    let shown = || (described(&sandbox).edition, described(&sandbox).release);
-    sandbox.set_format(wire::Format::V6);
-    assert_eq!(sandbox.call(script("one").edition(2027)).unwrap_err().reason, "upgrade_pending");
-    sandbox.call(script("one").edition(2026).release("v1.2".into())).unwrap();
-    assert_eq!(shown(), (0, String::new()));
-    sandbox.set_format(wire::Format::V7);
-    assert_eq!(sandbox.call(change("two").edition(2028)).unwrap_err().reason, "bad_edition");
-    assert_eq!(sandbox.call(change("two").edition(2027).release("v1.2".into())).unwrap_err().reason, "bad_edition");
-    sandbox.call(change("two").edition(2027).release("shop/3".into())).unwrap();
+fn the_release_is_stored_per_version_and_goes_with_each_call() {
+    let (sandbox, gateway) = sandbox();
+    sandbox.call(script("one")).unwrap();
+    assert_eq!(sandbox.call(change("two").release("v1.2".into())).unwrap_err().reason, "bad_release");
+    sandbox.call(change("two").release("shop/3".into())).unwrap();
     sandbox.call(change("three")).unwrap();
-    sandbox.call(change("four").edition(2026)).unwrap();
-    assert_eq!(shown(), (0, String::new()));
+    sandbox.call(change("four").release("shop/4".into())).unwrap();
+    assert_eq!(described(&sandbox).release, "shop/4");
     sandbox.call(RollbackRequest::default().name("hello".into()).context(holding(&["admin"]))).unwrap();
-    assert_eq!(shown(), (2027, "shop/3".into()));
+    assert_eq!(described(&sandbox).release, "shop/3");
+    call(&sandbox, json!({"calls": ["Debit"]})).unwrap();
+    assert_eq!(gateway.calls()[0].release.as_ref().map(|release| release.number), Some(3));
 }
 
 #[test]
-fn under_the_edition_a_function_with_a_trigger_must_ask_for_its_url() {
+fn a_function_with_a_trigger_must_ask_for_its_url() {
     let hourly = || script("a").schedule("@every 1h".into());
     let schedule = |text: &str| change("b").schedule(Some(text.into()));
     // The last column says whether it is public after the deploy, and after the update.
     for (deploy, update, expected) in [
-        (hourly(), change("b"), [true, true]),
-        (hourly(), change("b").edition(2027), [true, false]),
-        (hourly(), change("b").edition(2027).private(Some(false)), [true, true]),
-        (hourly().edition(2027), schedule(""), [false, false]),
-        (hourly().edition(2027).public(true), schedule("@every 2h"), [true, true]),
-        (hourly().edition(2027).public(true).private(true), change("b").edition(2026), [false, false]),
-        (script("a").edition(2027), schedule("@every 1h"), [true, false]),
+        (hourly(), change("b"), [false, false]),
+        (hourly(), change("b").private(Some(false)), [false, true]),
+        (hourly(), schedule(""), [false, false]),
+        (hourly().public(true), schedule("@every 2h"), [true, true]),
+        (hourly().public(true).private(true), change("b"), [false, false]),
+        (script("a"), schedule("@every 1h"), [true, false]),
     ] {
         let (sandbox, case) = (sandbox().0, format!("{deploy:?} {update:?}"));
         sandbox.call(deploy).unwrap();

@@ -1,8 +1,8 @@
 //! The syntax of limits, and their counts over time.
 
+use sdk::Sandbox;
 use sdk::prelude::*;
-use sdk::{Format, Sandbox};
-use service_support_guest::rates::{Client, LIMIT_REACHED, LimitedService, Usage, check, check_format, count, declare};
+use service_support_guest::rates::{Client, LIMIT_REACHED, LimitedService, Usage, check, count, declare};
 use std::time::Duration;
 
 #[derive(Clone, Default)]
@@ -74,12 +74,6 @@ fn a_mistake_in_a_limit_is_explained() {
         assert!(check(&[text.into()]).unwrap_err().contains(expected), "{text}");
     }
     assert!(check(&vec!["1/s".into(); 5]).is_err());
-}
-
-#[test]
-fn limits_need_format_7() {
-    assert_eq!(check_format(|format| format <= Format::V7), Ok(()));
-    assert_eq!(check_format(|format| format <= Format::V6).unwrap_err().reason, "upgrade_pending");
 }
 
 #[test]

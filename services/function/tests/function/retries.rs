@@ -2,7 +2,6 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use sdk::Format;
 use service_support_guest::engine::{Engine, Host, Invocation, Program, SharedEngine};
 use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -51,15 +50,6 @@ fn a_stored_response_is_encrypted_belongs_to_its_request_and_outlives_the_functi
     assert!(retry(&sandbox.account("other"), "one", json!({"n": 1})).unwrap_err().is(&NOT_FOUND));
     sandbox.call(DeleteRequest::default().name("hello".into())).unwrap();
     assert_eq!(retry(&sandbox, "one", json!({"n": 1})).unwrap(), first);
-}
-
-#[test]
-fn responses_are_not_stored_before_format_5() {
-    let sandbox = counting_runs();
-    sandbox.set_format(Format::V4);
-    let rows = sandbox.row_count();
-    assert_ne!(retry(&sandbox, "one", json!({})).unwrap(), retry(&sandbox, "one", json!({})).unwrap());
-    assert_eq!(sandbox.row_count(), rows);
 }
 
 /// Refuses every `Debit` after the first, as a shard does if a request id is reused with a different body.
@@ -112,13 +102,13 @@ impl Gateway for ChangedBodies {
     }
 }
 
-/// An engine whose guest calls two endpoints of `db`, and responds with the reason and outcome of each error.
-struct ReportsErrors;
+/// An engine whose guest calls two endpoints of `db`, and notes the reason and outcome of each error.
+#[derive(Default)]
+struct ReportsErrors(std::sync::Mutex<Vec<Value>>);
 
 impl Engine for ReportsErrors {
     fn run<'a>(&'a self, _: &'a Program, _: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
         Box::pin(async move {
-            let mut errors = json!({});
             for name in ["Transact", "Create"] {
                 let call = HostCall::Call {
                     service: "db".into(),
@@ -127,9 +117,9 @@ impl Engine for ReportsErrors {
                     key: String::new(),
                 };
                 let error = host.call(call).await.unwrap_err();
-                errors[name] = json!([error.reason, error.outcome]);
+                self.0.lock().unwrap().push(json!([name, error.reason, error.outcome]));
             }
-            responded(&errors.to_string())
+            responded("{}")
         })
     }
 }
@@ -138,13 +128,12 @@ impl Engine for ReportsErrors {
 fn a_write_that_an_earlier_attempt_made_differently_has_an_unknown_outcome() {
     let sandbox = Sandbox::new(service());
     sandbox.provide(Arc::new(SharedGateway(Arc::new(ChangedBodies))));
-    sandbox.provide(Arc::new(SharedEngine(Arc::new(ReportsErrors))));
+    let engine = Arc::new(ReportsErrors::default());
+    sandbox.provide(Arc::new(SharedEngine(engine.clone())));
     sandbox.call(script("a")).unwrap();
-    // With a journal, the code is stopped at its second write, which may be a fallback for the first.
+    engine.0.lock().unwrap().clear();
+    // The code is stopped at its second write, which may be a fallback for the first.
     let stopped = retry(&sandbox, "two", json!({})).unwrap_err();
     assert!(stopped.outcome == wire::Outcome::Unknown && stopped.detail.ends_with(": db.Transact #1"), "{stopped}");
-    sandbox.set_format(Format::V5);
-    let errors = retry(&sandbox, "one", json!({})).unwrap();
-    assert_eq!(errors["Transact"], json!(["request_id_reused", "unknown"]));
-    assert_eq!(errors["Create"], json!(["request_id_reused", "unknown"]));
+    assert_eq!(engine.0.lock().unwrap()[0], json!(["Transact", "request_id_reused", "unknown"]));
 }

@@ -2,9 +2,8 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use sdk::Format;
+use service_event::PublishRequest;
 use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
-use service_event::{PublishRequest, WatchRequest};
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use service_support_guest::testing::FakeGateway;
 
@@ -18,16 +17,9 @@ pub struct Both {
 }
 
 impl Both {
-    pub fn new(format: Format) -> Both {
+    pub fn new() -> Both {
         let (events, (functions, gateway)) = (Sandbox::new(service_event::service()), sandbox());
-        let both = Both { functions: functions.beside(&events), events, gateway, delivered: (0, 0) };
-        both.set_format(format);
-        both
-    }
-
-    pub fn set_format(&self, format: Format) {
-        self.functions.set_format(format);
-        self.events.set_format(format);
+        Both { functions: functions.beside(&events), events, gateway, delivered: (0, 0) }
     }
 
     fn deliver<R: sdk::Request>(&self, request: Value) {
@@ -36,7 +28,7 @@ impl Both {
 
     pub fn publish(&mut self, message: Value) {
         self.events
-            .call(PublishRequest { topic: "orders".into(), message: object(message), key: String::new() })
+            .call(PublishRequest { topic: "orders".into(), message: object(message), ..Default::default() })
             .unwrap();
     }
 
@@ -48,10 +40,9 @@ impl Both {
             if let Some(message) = self.functions.sent().get(self.delivered.0).cloned() {
                 self.delivered.0 += 1;
                 match message.endpoint.as_str() {
-                    "event.watch" => self.deliver::<WatchRequest>(message.request),
                     "event.subscribe" => self.deliver::<SubscribeRequest>(message.request),
                     "event.unsubscribe" => self.deliver::<UnsubscribeRequest>(message.request),
-                    _ => drop(self.events.call_json("Publish", message.request).unwrap()),
+                    other => panic!("an unexpected message to {other}"),
                 }
             } else if let Some(message) = self.events.sent().get(self.delivered.1).cloned() {
                 self.delivered.1 += 1;
@@ -98,33 +89,31 @@ fn a_scheduled_call_that_is_given_up_after_a_week_is_logged() {
 
 #[test]
 fn new_events_arrive_in_order_also_after_the_topic_was_deleted() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.publish(json!({"n": "before the deploy"}));
-        both.functions.call(script("a").topic("orders".into())).unwrap();
-        (0..40).for_each(|n| both.publish(json!({ "n": n })));
-        both.run(0);
-        both.events.call(service_event::DeleteRequest { topic: "orders".into() }).unwrap();
-        both.run(0);
-        both.events.advance(Duration::from_secs(1));
-        both.publish(json!({"n": 40}));
-        both.run(0);
-        assert_eq!(requests(&both.functions), (0..=40).map(|n| json!({ "n": n }).to_string()).collect::<Vec<_>>());
-    }
+    let mut both = Both::new();
+    both.publish(json!({"n": "before the deploy"}));
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    (0..40).for_each(|n| both.publish(json!({ "n": n })));
+    both.run(0);
+    both.events.call(service_event::DeleteRequest { topic: "orders".into() }).unwrap();
+    both.run(0);
+    both.events.advance(Duration::from_secs(1));
+    both.publish(json!({"n": 40}));
+    both.run(0);
+    assert_eq!(requests(&both.functions), (0..=40).map(|n| json!({ "n": n }).to_string()).collect::<Vec<_>>());
 }
 
 #[test]
 fn events_arrive_within_an_hour_if_the_topic_has_lost_its_watcher() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.functions.call(script("a").topic("orders".into())).unwrap();
-        both.delivered.0 = both.functions.sent().len();
-        both.publish(json!({"n": 1}));
-        both.run(0);
-        assert!(requests(&both.functions).is_empty());
-        both.run(3600);
-        both.publish(json!({"n": 2}));
-        both.run(0);
-        assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
-    }
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.delivered.0 = both.functions.sent().len();
+    both.publish(json!({"n": 1}));
+    both.run(0);
+    assert!(requests(&both.functions).is_empty());
+    both.run(3600);
+    both.publish(json!({"n": 2}));
+    both.run(0);
+    assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
 }
 
 struct Suspended;
@@ -141,42 +130,23 @@ impl Gateway for Suspended {
 
 #[test]
 fn an_event_whose_call_meets_a_suspension_keeps_its_retries_and_continues_at_once() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.functions.call(script("a").topic("orders".into())).unwrap();
-        both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
-        both.publish(json!({"calls": ["Debit"], "fail": true}));
-        (0..10).for_each(|_| both.run(60));
-        let refused = requests(&both.functions).len();
-        both.functions.provide(Arc::new(FakeGateway::default().shared()));
-        for (seconds, calls) in [(1, 1), (1, 2), (4, 3), (16, 4), (64, 5)] {
-            both.run(seconds);
-            assert_eq!(requests(&both.functions).len(), refused + calls, "after another {seconds} s");
-        }
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+    both.publish(json!({"calls": ["Debit"], "fail": true}));
+    (0..10).for_each(|_| both.run(60));
+    let refused = requests(&both.functions).len();
+    both.functions.provide(Arc::new(FakeGateway::default().shared()));
+    for (seconds, calls) in [(1, 1), (1, 2), (4, 3), (16, 4), (64, 5)] {
+        both.run(seconds);
+        assert_eq!(requests(&both.functions).len(), refused + calls, "after another {seconds} s");
     }
 }
 
 #[test]
-fn a_trigger_that_is_paused_during_the_upgrade_joins_its_group_before_its_events_expire() {
-    assert!(wire::Endpoint::of::<WakeRequest>().frees, "a node would hold its timer");
-    let mut both = Both::new(Format::V6);
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
-    both.publish(json!({"calls": ["Debit"], "fail": true}));
-    (0..3).for_each(|_| both.run(3600));
-    both.set_format(Format::V7);
-    // A sandbox holds no jobs, so the hourly timer must fire between two of the refused attempts.
-    both.functions.advance(Duration::from_millis(3_599_999));
-    both.functions.advance(Duration::from_millis(1));
-    both.run(0);
-    both.events.advance(Duration::from_secs(8 * 86_400));
-    let listed = both.events.call(service_event::DeadLettersRequest::default().topic("orders".into())).unwrap();
-    assert_eq!(listed.dead_letters.len(), 1);
-}
-
-#[test]
 fn an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days() {
-    for (format, days, is_kept) in [(Format::V6, 8, false), (Format::V7, 60, true), (Format::V7, 62, false)] {
-        let mut both = Both::new(format);
+    for (days, is_kept) in [(60, true), (62, false)] {
+        let mut both = Both::new();
         both.functions.call(script("a").topic("orders".into())).unwrap();
         both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
         both.publish(json!({"calls": ["Debit"]}));
@@ -186,56 +156,33 @@ fn an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days() {
         both.functions.advance(days * Duration::from_secs(86_400));
         both.functions.sweep().unwrap();
         let has_journal = both.functions.dump().iter().any(|row| row.contains(&sdk::hex(b"\0journal\0")));
-        assert_eq!(has_journal, is_kept, "{format:?} after {days} days");
+        assert_eq!(has_journal, is_kept, "after {days} days");
     }
 }
 
 #[test]
-fn events_that_expired_before_their_delivery_are_logged() {
-    let (mut both, day) = (Both::new(Format::V6), Duration::from_secs(86_400));
-    both.events.advance(day);
-    both.publish(json!({"n": 0}));
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    // The idle topic is removed and created again, which loses nothing.
-    both.events.advance(8 * day);
-    both.publish(json!({"n": 1}));
-    both.run(0);
-    assert!(!log(&both.functions).contains("expired"));
-    for n in [2, 3] {
-        both.publish(json!({ "n": n }));
-        both.events.advance(4 * day);
+fn a_failing_event_holds_back_no_other_and_is_moved_to_the_dead_letter_topic() {
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into()).max_attempts(5)).unwrap();
+    both.publish(json!({"fail": true}));
+    both.publish(json!({"n": 2}));
+    for (seconds, calls) in [(0, 2), (1, 3), (3, 3), (1, 4), (16, 5), (64, 6), (3600, 6)] {
+        both.run(seconds);
+        assert_eq!(requests(&both.functions).len(), calls, "after another {seconds} s");
     }
-    both.run(0);
-    assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":3}"#]);
-    assert_eq!(log(&both.functions).matches("orders from before 1970-01-14T00:00:00Z expired").count(), 1);
-    both.run(8 * day.as_secs());
-    assert_eq!(log(&both.functions).matches("older than a week have expired").count(), 1);
-}
-
-#[test]
-fn a_failing_event_is_tried_five_times_and_then_moved_to_the_dead_letter_topic() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.functions.call(script("a").topic("orders".into())).unwrap();
-        both.publish(json!({"fail": true}));
-        both.publish(json!({"n": 2}));
-        for (seconds, calls) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)] {
-            both.run(seconds);
-            assert_eq!(requests(&both.functions).len(), calls, "after another {seconds} s");
-        }
-        assert_eq!(requests(&both.functions)[5], r#"{"n":2}"#);
-        let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();
-        assert_eq!(dead["events"][0]["message"], json!({"fail": true}));
-    }
+    assert_eq!(requests(&both.functions)[1], r#"{"n":2}"#);
+    let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();
+    assert_eq!(dead["events"][0]["message"], json!({"fail": true}));
 }
 
 #[test]
 fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
-    let mut both = Both::new(Format::V6);
+    let mut both = Both::new();
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
-    // The node dies after the job's first seven calls. These start the job, read the events, their traces, the stored
-    // response, the function and its code, and journal the debit.
-    both.functions.lose_node_after(7);
+    // The node dies after the job's first six calls. These start the job, read the event, the function, the stored
+    // response and the code, and journal the debit.
+    both.functions.lose_node_after(6);
     both.run(0);
     both.run(60);
     let ids: Vec<_> = both.gateway.calls().iter().map(|call| call.request_id.clone()).collect();
@@ -244,49 +191,49 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
 
 #[test]
 fn a_function_gets_its_events_and_its_public_id_back_at_once_after_a_loss() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.functions.account("other").call(ReserveRequest::default().name("hello".into())).unwrap();
-        let id = both.functions.call(script("a").topic("orders".into())).unwrap().function.id;
-        both.run(0);
-        both.events.lose_entity("orders").unwrap();
-        both.functions.lose_entity(&id).unwrap();
-        both.publish(json!({"n": 1}));
-        both.run(0);
-        let proxy = ProxyRequest::default().id(id);
-        assert!(requests(&both.functions).is_empty() && both.functions.call(proxy.clone()).is_err());
-        both.functions.reconcile().unwrap();
-        both.run(0);
-        assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
-        both.functions.call(proxy).unwrap();
-    }
+    let mut both = Both::new();
+    both.functions.account("other").call(ReserveRequest::default().name("hello".into())).unwrap();
+    let id = both.functions.call(script("a").topic("orders".into())).unwrap().function.id;
+    both.run(0);
+    both.events.lose_entity("orders").unwrap();
+    both.functions.lose_entity(&id).unwrap();
+    both.publish(json!({"n": 1}));
+    both.run(0);
+    let proxy = ProxyRequest::default().id(id);
+    assert!(requests(&both.functions).is_empty() && both.functions.call(proxy.clone()).is_err());
+    both.functions.reconcile().unwrap();
+    both.run(0);
+    assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
+    both.functions.call(proxy).unwrap();
 }
 
 #[test]
-fn an_audit_leaves_a_failed_event_to_its_timer_which_may_be_paused() {
-    let mut both = Both::new(Format::V6);
+fn an_audit_leaves_a_blocked_event_to_its_timer_which_may_be_paused() {
+    let mut both = Both::new();
     both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.publish(json!({"fail": true}));
+    both.publish(json!({}));
+    both.functions.provide(Arc::new(engine(|_, _| (vec![], Failure::Busy("no slot".into()).into()))));
     both.run(0);
     let sent = both.functions.sent().len();
     both.functions.reconcile().unwrap();
     assert_eq!(both.functions.sent().len(), sent);
-    both.run(1);
-    assert_eq!(requests(&both.functions).len(), 2);
+    both.functions.provide(Arc::new(engine(|_, _| (vec![], responded("{}")))));
+    both.run(3);
+    assert_eq!(both.functions.call(BacklogRequest::default().name("hello".into())).unwrap().events, 0);
 }
 
 #[test]
 fn the_backlog_has_the_events_that_are_not_finished() {
-    for mut both in [Format::V6, Format::V7].map(Both::new) {
-        both.publish(json!({ "before": "the deploy" }));
-        both.functions.call(script("a").topic("orders".into())).unwrap();
-        for _ in 0..2 {
-            both.events.advance(Duration::from_secs(5));
-            both.publish(json!({}));
-        }
-        let request = BacklogRequest::default().name(script("a").name);
-        let waiting = both.functions.call(request.clone()).unwrap();
-        assert_eq!((waiting.events, waiting.oldest), (2, Some(wire::Rfc3339(5_000_000_000))));
-        both.run(0);
-        assert_eq!(both.functions.call(request).unwrap(), BacklogResponse::default());
+    let mut both = Both::new();
+    both.publish(json!({ "before": "the deploy" }));
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    for _ in 0..2 {
+        both.events.advance(Duration::from_secs(5));
+        both.publish(json!({}));
     }
+    let request = BacklogRequest::default().name(script("a").name);
+    let waiting = both.functions.call(request.clone()).unwrap();
+    assert_eq!((waiting.events, waiting.oldest), (2, Some(wire::Rfc3339(5_000_000_000))));
+    both.run(0);
+    assert_eq!(both.functions.call(request).unwrap(), BacklogResponse::default());
 }

@@ -128,12 +128,6 @@ impl Interface {
             (true, seconds) => seconds,
         }
     }
-
-    /// Returns whether a node of release 0.1.3 would misread this interface.
-    #[doc(hidden)]
-    pub fn needs_format_7(&self) -> bool {
-        self.workers || self.endpoints.values().any(|it| it.visitors || it.stream || !it.limit.is_empty())
-    }
 }
 
 impl Declaration {

@@ -21,9 +21,9 @@ use service_support_guest::settings::TIME_MAX;
 use std::collections::BTreeMap;
 use std::ops::Not;
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
+use wire::{JsonObject, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("function")]:
+endpoints! { package [BuiltIn, ManagesPackages, RunsWith("function")]:
     [ChangesDefinitions] Handler Prepare(PrepareRequest) -> PrepareResponse;
     [ChangesDefinitions] Handler Activate(ActivateRequest) -> ActivateResponse;
     Query Read(ReadRequest) -> ReadResponse, key(|_: &ReadRequest| entity(), "the account");
@@ -34,13 +34,11 @@ endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("func
     frees Command Remove(RemoveRequest) -> RemoveResponse, key(|_: &RemoveRequest| entity(), "the account");
     [ChangesDefinitions]
     frees Command Erase(EraseRequest) -> EraseResponse, key(|_: &EraseRequest| entity(), "the account");
-    since(Format::V7) {
-        // These two store nothing, so a full account can still be served. The scope `read` does not include them.
-        [ForWorkers, LongPoll] reads Stream Serve(ServeRequest) -> ServeResponse;
-        [ForWorkers] reads body(2 << 20) Handler Reply(ReplyRequest) -> ReplyResponse;
-        reads Handler Workers(WorkersRequest) -> WorkersResponse;
-        internal reads Handler CountUnserved(CountUnservedRequest) -> Tally;
-    }
+    // These two store nothing, so a full account can still be served. The scope `read` does not include them.
+    [ForWorkers, LongPoll] reads Stream Serve(ServeRequest) -> ServeResponse;
+    [ForWorkers] reads body(2 << 20) Handler Reply(ReplyRequest) -> ReplyResponse;
+    reads Handler Workers(WorkersRequest) -> WorkersResponse;
+    internal reads Handler CountUnserved(CountUnservedRequest) -> Tally;
 
     internal Command Store(StoreRequest) -> PrepareResponse, key(|_: &StoreRequest| entity(), "the account");
     internal Command Switch(SwitchRequest) -> ActivateResponse, key(|_: &SwitchRequest| entity(), "the account");
@@ -52,12 +50,10 @@ endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("func
     internal body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
     [RunsPackage, Subject("call.endpoint")]
     internal reads body(2 << 20) fills(call.context) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;
-    since(Format::V7) {
-        [RunsPackage, Subject("call.endpoint")]
-        internal body(2 << 20) fills(call.context) Stream CallStream(CallStreamRequest) -> CallResponse;
-        [RunsPackage, Subject("call.endpoint")]
-        internal reads body(2 << 20) fills(call.context) Stream CallStreamReadOnly(CallStreamReadOnlyRequest) -> CallResponse;
-    }
+    [RunsPackage, Subject("call.endpoint")]
+    internal body(2 << 20) fills(call.context) Stream CallStream(CallStreamRequest) -> CallResponse;
+    [RunsPackage, Subject("call.endpoint")]
+    internal reads body(2 << 20) fills(call.context) Stream CallStreamReadOnly(CallStreamReadOnlyRequest) -> CallResponse;
 }
 
 /// All installations of an account are in one entity, so that each can be found by its name and by its id.

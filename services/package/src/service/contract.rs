@@ -1,6 +1,7 @@
 //! Holds an endpoint's requests, replies and refusals to its declaration.
 
 use super::nulls;
+use super::undeclared::RequestSchema;
 use crate::api::*;
 use lru::LruCache;
 use sdk::EndUser;
@@ -16,7 +17,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use wire::endpoint::{decode, encode};
-use wire::error::reasons::BAD_FIELD;
+use wire::error::reasons::{BAD_FIELD, UNKNOWN_FIELD};
 use wire::failed_at::FailedAt;
 
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
@@ -57,7 +58,7 @@ pub struct Compiled {
     pub end_users: bool,
     pub visitors: bool,
     pub stream: bool,
-    request_schema: Value,
+    request_schema: RequestSchema,
     request: Validator,
     pub response_schema: Value,
     response: Validator,
@@ -81,7 +82,7 @@ impl Compiled {
             stream: declared.stream,
             request: Validator::new(&request_schema).map_err(bad)?,
             response: Validator::new(&response_schema).map_err(bad)?,
-            request_schema,
+            request_schema: RequestSchema::new(request_schema).map_err(bad)?,
             response_schema,
             errors: declared.errors,
         })
@@ -90,17 +91,22 @@ impl Compiled {
     /// Returns the request with its defaults, if it then fits its schema. As for built-in endpoints, a null stands for a
     /// missing value, unless the schema admits it.
     pub fn admit(&self, request: Map<String, Value>) -> Result<Value> {
-        match nulls::without_refused(&self.request_schema, &request) {
+        if let Some(path) = self.request_schema.undeclared_field(&request) {
+            return Err(
+                UNKNOWN_FIELD.refuse(format!("unknown field `{path}`: the endpoint's schema does not declare it"))
+            );
+        }
+        match nulls::without_refused(&self.request_schema.root, &request) {
             Some(without_nulls) => self.admit_as_given(request).or_else(|_| self.admit_as_given(without_nulls)),
             None => self.admit_as_given(request),
         }
     }
 
     fn admit_as_given(&self, mut request: Map<String, Value>) -> Result<Value> {
-        fill_defaults(&self.request_schema, &mut request, Defaults::All);
+        fill_defaults(&self.request_schema.root, &mut request, Defaults::All);
         let request = Value::Object(request);
         let Some(problem) = self.request.problem(request.clone()) else { return Ok(request) };
-        Err(FailedAt::attach(BAD_FIELD.refuse(problem), true, |at| at.fields = self.request.bad_fields(request)))
+        Err(FailedAt::attach(BAD_FIELD.refuse(problem), |at| at.fields = self.request.bad_fields(request)))
     }
 
     /// Fails unless a reply fits its schema.
@@ -117,7 +123,7 @@ impl Compiled {
         if has_acted {
             // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
             let status = Some(refusal.code);
-            refusal = FailedAt::attach(refusal, true, |at| at.status = status);
+            refusal = FailedAt::attach(refusal, |at| at.status = status);
         }
         Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)))
     }
@@ -145,7 +151,7 @@ fn with_options(mut refusal: Error, options: &Value) -> Error {
     // The cast turns a time that has already passed into 0, and limits a wait to 49 days.
     refusal.retry_after_ms = options["retryAfterMs"].as_f64().unwrap_or_default().ceil() as u32;
     match options.get("data") {
-        Some(data) => FailedAt::attach(refusal, true, |at| at.data = Some(data.clone())),
+        Some(data) => FailedAt::attach(refusal, |at| at.data = Some(data.clone())),
         None => refusal,
     }
 }

@@ -6,9 +6,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::settings::{SECRET_SCOPE, Settings};
-use wire::Format;
 use wire::endpoint::encode;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// Every node that serves an account reads all its interfaces in one reply, and keeps them in memory.
 const INTERFACES_BYTES_MAX: usize = 4 << 20;
@@ -27,28 +25,19 @@ pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse>
         }
     }
     if req.secrets.as_ref().is_some_and(|keys| !keys.is_empty()) {
-        // Gate: references to the host's secrets.
-        if !cx.is_active(Format::V7) {
-            return Err(UPGRADE_PENDING.refuse("secrets: this needs format 7: upgrade every node, then try again"));
-        }
         scopes.push(SECRET_SCOPE.into());
     }
     Settings::default().scopes(scopes).authorize(&cx, &std::mem::take(&mut req.context), &[])?;
-    let warnings = check(&cx, req.interface.clone(), req.project).await?;
+    let warnings = check(&cx, req.interface.clone()).await?;
     Ok(inner::call(&cx, StoreRequest { request: req }).await?.warnings(warnings))
 }
 
 pub async fn activate(cx: Cx, req: ActivateRequest) -> Result<ActivateResponse> {
-    check(&cx, req.interface.clone(), false).await?;
+    check(&cx, req.interface.clone()).await?;
     inner::call(&cx, SwitchRequest { request: req }).await
 }
 
-async fn check(cx: &Cx, declared: Interface, is_project: bool) -> Result<Vec<String>> {
-    // Gate: projects' endpoints and the new keys of interfaces.
-    if (is_project || declared.needs_format_7()) && !cx.is_active(Format::V7) {
-        let features = "a project's endpoints, and the keys visitors, stream, limit and workers,";
-        return Err(UPGRADE_PENDING.refuse(format!("{features} need format 7: upgrade every node, then try again")));
-    }
+async fn check(cx: &Cx, declared: Interface) -> Result<Vec<String>> {
     cx.compute(move || interface::check(&declared)).await?
 }
 

@@ -53,7 +53,7 @@ fn clean_object(root: &Value, all: &[&Value], fields: &mut Map<String, Value>) {
 }
 
 /// Returns a schema, and all those that it includes or offers as a choice.
-fn parts<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
+pub fn parts<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let combined = ["allOf", "anyOf", "oneOf"].into_iter().flat_map(|keyword| list(&schema[keyword]));
     let inner = target(root, schema).into_iter().chain(combined).flat_map(|inner| parts(root, inner));
     [schema].into_iter().chain(inner).collect()
@@ -76,6 +76,6 @@ fn target<'a>(root: &'a Value, schema: &Value) -> Option<&'a Value> {
     root.pointer(schema["$ref"].as_str()?.strip_prefix('#')?)
 }
 
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
+pub fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }

@@ -119,13 +119,57 @@ fn a_null_that_the_schema_does_not_admit_counts_as_missing_at_every_depth() {
             json!({"note": null, "any": line, "one": null}),
         ),
         (json!({"note": "", "one": line, "list": [line]}), json!({"note": "", "one": {}, "list": [{}]})),
-        (json!({"note": "", "map": {"a": line}, "other": null}), json!({"note": "", "map": {"a": {}}, "other": null})),
+        (json!({"note": "", "map": {"a": line}}), json!({"note": "", "map": {"a": {}}})),
     ] {
         expected["count"] = 1.into();
         assert_eq!(echo(&request).unwrap(), expected, "{request}");
     }
     for request in [json!({"named": {"name": null}}), json!({"list": [null]}), json!({"map": {"a": null}})] {
         assert_eq!(echo(&request).unwrap_err().reason, "bad_field", "{request}");
+    }
+}
+
+#[test]
+fn an_object_with_properties_is_closed_at_every_depth_for_every_sender() {
+    let declaration = json!({"visitors": true, "request": {
+        "properties": {
+            "name": {"type": "string"},
+            "line": {"$ref": "#/$defs/line"},
+            "list": {"items": {"$ref": "#/$defs/line"}},
+            "pair": {"prefixItems": [{}, {"$ref": "#/$defs/line"}]},
+            "map": {"additionalProperties": {"$ref": "#/$defs/line"}},
+            "both": {"allOf": [{"$ref": "#/$defs/line"}, {"properties": {"note": {}}, "required": ["id"]}]},
+            "either": {"anyOf": [{"$ref": "#/$defs/line"}, {"type": "null"}]},
+            "tags": {"properties": {}, "patternProperties": {"^x-": {}}},
+            "gift": {"properties": {"wrap": {}}, "if": {"required": ["wrap"]}, "then": {"properties": {"paper": {}}}},
+            "open": {"properties": {"price": {}}, "additionalProperties": true},
+            "any": {"type": "object"},
+        },
+        "$defs": {"line": {"properties": {"price": {}}}},
+    }});
+    let (rooms, line) = (Installed::new(), json!({"price": 1, "role": "admin"}));
+    for (request, unknown) in [
+        (json!({"name": "ann", "role": "admin"}), Some("role")),
+        (json!({"role": null}), Some("role")),
+        (json!({"line": line}), Some("line.role")),
+        (json!({"list": [{}, line]}), Some("list.role")),
+        (json!({"pair": [{}, line]}), Some("pair.role")),
+        (json!({"map": {"a": line}}), Some("map.a.role")),
+        (json!({"both": {"id": 1, "role": 1}}), Some("both.role")),
+        (json!({"either": line}), Some("either.role")),
+        (json!({"tags": {"role": 1}}), Some("tags.role")),
+        (json!({"pair": [line], "both": {"id": 1, "price": 1, "note": 1}, "tags": {"x-a": line}}), None),
+        (json!({"gift": {"wrap": true, "paper": "red"}, "open": line, "any": line}), None),
+    ] {
+        for user in [None, Some(EndUser::default()), Some(EndUser::default().id("ann".into()))] {
+            let runs = rooms.payments().0;
+            let call = book(declaration.clone(), &request.to_string()).context(Context::default()).user(user);
+            let error = rooms.package.call(call).err();
+            let named =
+                error.as_ref().map(|error| (&*error.reason, error.detail.split('`').nth(1).unwrap_or_default()));
+            assert_eq!(named, unknown.map(|path| ("unknown_field", path)), "{request}");
+            assert_eq!(rooms.payments().0 - runs, usize::from(unknown.is_none()), "{request}");
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 mod calls;
 mod compatibility;
 
-use sdk::{Format, Result, Sandbox};
+use sdk::{Result, Sandbox};
 use serde_json::{Value, json};
 use service_package::*;
 use service_support_guest::gateway::Context;
@@ -78,8 +78,6 @@ fn a_bad_installation_is_refused_with_its_cause_and_stores_nothing() {
     let dated = book(json!({"request": {"properties": {"at": {"format": "date-time"}}}}));
     let warnings = sandbox.call(dated.dry_run(true)).unwrap().warnings;
     assert!(warnings.concat().contains("request: format is only an annotation"), "{warnings:?}");
-    sandbox.set_format(Format::V5);
-    assert_eq!(sandbox.call(named(NAME)).unwrap_err().reason, "upgrade_pending");
     assert_eq!(sandbox.row_count(), 0);
 }
 

@@ -1,12 +1,14 @@
-//! What format 5 stores for an invocation: one encrypted value with its response, or with the names of the writes that
-//! its failed attempts have made. It is still read, and is written until format 6 is active.
+//! The internal requests of an invocation, and the reader of what format 5 has stored for one.
+//!
+//! That format has no journal. It has one encrypted value with the response, or with the names of the writes that
+//! failed attempts have made.
 
 use crate::http::HttpResponse;
-use sdk::{Bytes, Error, Format, Read, Result, Row, Tx};
+use sdk::{Bytes, Error, Read, Result, Row};
 use std::time::Duration;
 use wire::api_types;
+use wire::endpoint::decode;
 use wire::endpoint::property::Property;
-use wire::endpoint::{decode, encode};
 
 /// The encrypted [`Attempts`] of an invocation.
 pub static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring_with_grace();
@@ -37,13 +39,13 @@ api_types! {
         pub response: Option<HttpResponse>,
         /// The writes that failed attempts have made.
         pub writes: Vec<String>,
-        /// Whether an attempt may still be running. It is stored in a row of its own, since format 7.
+        /// Whether an attempt may still be running. It is stored in a row of its own.
         pub is_running: bool,
     }
 }
 
 macro_rules! requests {
-    (since($format:expr); $($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal $(, $properties:ident)?;)*) => {$(
+    ($($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal $(, $properties:ident)?;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(default, bound(deserialize = "S: Default", serialize = ""))]
@@ -64,7 +66,6 @@ macro_rules! requests {
             const INTERNAL: bool = true;
             const SENSITIVE: bool = true;
             const FREES: bool = $frees;
-            const SINCE: sdk::Format = $format;
             const BODY_BYTES_MAX: usize = 3 << 20;
             $(const PROPERTIES: &'static [wire::endpoint::property::Property] = S::$properties;)?
 
@@ -77,14 +78,10 @@ macro_rules! requests {
 
 pub(crate) use requests;
 
-requests! { since(Format::V5);
+requests! {
     /// Changes no data, and only causes its request id to be recorded. It is allowed on a full disk, because a function
     /// may have to run in order to delete data.
     pub Command Start {} -> (), frees true;
-    /// Reads the attempts.
-    pub Query Recall {} -> Attempts, frees false;
-    /// Stores an attempt, and returns whether it was stored. An earlier success is never replaced.
-    pub Command Record { attempts: Attempts, seconds: u64 } -> bool, frees false;
 }
 
 pub fn read(rows: &impl Read) -> Result<Attempts> {
@@ -93,19 +90,6 @@ pub fn read(rows: &impl Read) -> Result<Attempts> {
         sealed.0.extend(rows.get_or_default(&OVERFLOW)?.0);
     }
     decode(&rows.open(SEAL_LABEL, &sealed)?)
-}
-
-pub fn record<S>(tx: &mut Tx, req: Record<S>) -> Result<bool> {
-    tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
-    if read(tx)?.response.is_some() {
-        return Ok(false);
-    }
-    let (mut sealed, due) =
-        (tx.seal(SEAL_LABEL, &encode(&req.attempts)?), tx.now().plus(Duration::from_secs(req.seconds)));
-    if sealed.0.len() >= ROW_BYTES {
-        tx.put_until(&OVERFLOW, &Bytes(sealed.0.split_off(ROW_BYTES)), due)?;
-    }
-    tx.put_until(&ATTEMPTS, &sealed, due).map(|()| true)
 }
 
 /// Removes the name of an internal endpoint from an error, so that the error is reported under the calling endpoint.

@@ -12,8 +12,6 @@ pub const CODE_BYTES_MAX: u64 = 64 << 20;
 #[doc(hidden)]
 pub const IMPORTABLE: &[&str] =
     &["buffer", "crypto", "events", "module", "path", "stream", "stream/promises", "timers", "url", "util"];
-/// The modules of Node that scripts could import in release 0.1.3.
-pub const NODE_MODULES: [&str; 6] = ["buffer", "crypto", "events", "module", "stream", "util"];
 /// The limit of one piece of an upload.
 pub const PIECE: Bound = Bound::bytes(0, PIECE_BYTES);
 /// The range of an offset in the code.

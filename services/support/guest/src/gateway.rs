@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::EndUser;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
-use sdk::screen::Sender;
+use sdk::screen::Release;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use wire::error::reasons::BAD_BODY;
 #[doc(hidden)]
 pub const MIGRATION_CHECK: &str = "(migration check)";
 
-/// Since format 7, this precedes the request id of a write that a guest makes for a visitor or an end user. It is no
+/// This precedes the request id of a write that a guest makes for a visitor or an end user. It is no
 /// part of the id.
 #[doc(hidden)]
 pub const FOR_VISITOR: &str = "visitor:";
@@ -77,8 +77,7 @@ pub enum Invoker {
 }
 
 impl Invoker {
-    /// Returns the `request_id` of a [`Context`] or a [`GuestCall`]. The invoker is encoded in that field, because both
-    /// types have been released and their fields cannot change.
+    /// Returns the `request_id` of a [`Context`] or a [`GuestCall`]. It begins with the kind of invoker.
     pub fn request_id(self, id: &str) -> String {
         format!("{}{id}", self.prefix())
     }
@@ -137,49 +136,20 @@ pub trait Gateway: Send + Sync {
     /// Calls an endpoint with the same checks of scopes, quotas and fields as a call made with a token. Returns the
     /// reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
-    /// Returns the fields of a call that its endpoint ignores.
-    fn ignored_fields(&self, _call: &GuestCall) -> Vec<String> {
-        vec![]
-    }
-    /// Combines [`Gateway::call`] with [`Gateway::ignored_fields`], so that a gateway can parse the request only once.
-    fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        let (ignored, calling) = (self.ignored_fields(&call), self.call(call));
-        Box::pin(async { (calling.await, ignored) })
-    }
     /// Calls a streaming endpoint, with the same checks as [`Gateway::call`]. An item counts as consumed when the next
     /// one is asked for.
     fn stream(&self, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot open streams on this node")) })
     }
-    /// Works like [`Gateway::call_and_report`], for code with an edition and a release.
-    #[doc(hidden)]
-    fn call_as(&self, _sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        self.call_and_report(call)
-    }
-    /// Works like [`Gateway::stream`], for code with an edition and a release.
-    #[doc(hidden)]
-    fn stream_as(&self, _sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
-        self.stream(call)
-    }
-    /// Works like [`Gateway::call_as`], but under the rules for an end user, whose session must still be open. The
+    /// Works like [`Gateway::call`], but under the rules for an end user, whose session must still be open. The
     /// scopes and the request id stay those of the code.
     #[doc(hidden)]
-    fn call_for(
-        &self,
-        _user: Arc<EndUser>,
-        _sender: Sender,
-        _call: GuestCall,
-    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        Box::pin(async { (Err(BAD_BODY.refuse("deployed code cannot act for users on this node")), vec![]) })
+    fn call_for(&self, _user: Arc<EndUser>, _call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
+        Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot act for users on this node")) })
     }
     /// Works like [`Gateway::call_for`], for a stream.
     #[doc(hidden)]
-    fn stream_for(
-        &self,
-        _user: Arc<EndUser>,
-        _sender: Sender,
-        _call: GuestCall,
-    ) -> BoxFuture<'static, Result<Pieces, Error>> {
+    fn stream_for(&self, _user: Arc<EndUser>, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot act for users on this node")) })
     }
     /// Sends a request like [`Cx::open`](sdk::Cx::open), but with a streamed body, of `length` bytes if that is known.
@@ -233,11 +203,6 @@ pub trait Gateway: Send + Sync {
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }
 
-/// Returns the line for a guest's log about the fields that a call of `endpoint` has ignored, if there are any.
-pub fn ignored_warning(endpoint: &str, fields: &[String]) -> Option<String> {
-    (!fields.is_empty()).then(|| format!("{endpoint} ignored unknown fields: {}", fields.join(", ")))
-}
-
 /// A call that a guest makes to a service endpoint.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GuestCall {
@@ -253,4 +218,6 @@ pub struct GuestCall {
     /// The request id, which makes the call idempotent. It is empty if the call has none. See [`Invoker::split`].
     pub request_id: String,
     pub time: Duration,
+    /// The release that the code was written for, if it has one.
+    pub release: Option<Release>,
 }

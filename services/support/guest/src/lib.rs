@@ -22,8 +22,6 @@ pub mod code;
 mod daily_budget;
 pub mod deployments;
 pub mod directory;
-#[doc(hidden)]
-pub mod edition;
 pub mod effects;
 #[doc(hidden)]
 pub mod endpoint;
@@ -60,6 +58,8 @@ pub mod settings;
 mod simulation;
 pub mod site;
 mod spans;
+#[cfg(test)]
+mod stored_tests;
 mod streams;
 pub mod testing;
 pub mod triggers;

@@ -38,7 +38,7 @@ pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Resu
 }
 
 async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
-    if !writes_records(call) || began.until(cx.node_context().now()) < grace || !cx.is_active(sdk::Format::V6) {
+    if !writes_records(call) || began.until(cx.node_context().now()) < grace {
         return Ok(());
     }
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {

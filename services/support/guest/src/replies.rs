@@ -1,13 +1,13 @@
 //! Invocations that may be retried.
 //!
 //! Each invocation that has a request id is an entity of its own. It holds the response once an attempt has succeeded,
-//! and the journal until then. Format 5 has no journal, and earlier formats store nothing.
+//! and the journal until then.
 
 pub use crate::attempts::{Attempts, GuestService};
 pub use crate::visitors::is_unguessable;
 
 use crate::announcement::Announcement;
-use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_id};
+use crate::attempts::{ATTEMPTS, OVERFLOW, Start};
 use crate::effects::{Effects, OlderAttempts, Policy, StepOptions, Success, has_run, not_stored};
 use crate::endpoint::Contract;
 use crate::gateway::{Context, Invoker};
@@ -16,37 +16,23 @@ use crate::journal::entry::{Caller, digest};
 use crate::journal::rows::{self, Store};
 use crate::{running, visitors};
 use sdk::retain::RetainRequest;
-use sdk::{Bytes, Cx, Error, Format, Result, Service, Tx, View, hex};
+use sdk::{Bytes, Cx, Result, Service, Tx, hex};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::ops::ControlFlow;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::endpoint::encode;
-use wire::error::reasons::{DISK_FULL, UPGRADE_PENDING};
 
 /// How long the writes of an attempt stay protected after a suspension or a quota has interrupted it.
 const BLOCKED_RETENTION: Duration = Duration::from_secs(60 * 86_400);
 
 /// Adds the rows and the internal endpoints to a service.
 pub fn declare<S: GuestService>(service: Service) -> Service {
-    let service = service
-        .row(&ATTEMPTS)
-        .row(&OVERFLOW)
-        .command(|_: &mut Tx, _: Start<S>| Ok(()))
-        .query(|view: &View, _: Recall<S>| match rows::exists(view)? {
-            true => Err(format_is_unknown()),
-            false => attempts::read(view),
-        })
-        .command(attempts::record::<S>);
+    let service = service.row(&ATTEMPTS).row(&OVERFLOW).command(|_: &mut Tx, _: Start<S>| Ok(()));
     running::declare::<S>(rows::declare::<S>(service))
-}
-
-fn format_is_unknown() -> Error {
-    UPGRADE_PENDING.refuse("this node has not yet learnt that format 6 is active")
 }
 
 wire::api_types! {
@@ -56,10 +42,6 @@ wire::api_types! {
         pub once: bool,
         /// Whether an earlier attempt may have begun.
         pub is_retry: bool,
-        /// The refusals that were counted before format 6. See [`Effects::after_refusals`].
-        pub refusals: BTreeMap<String, u32>,
-        /// The edition of the run, or 0 for the default.
-        pub edition: i32,
         /// Whether the step has `retry: "afresh"`.
         pub is_afresh: bool,
         /// The number of an operator's request to empty the journal, or 0. Each request takes effect once.
@@ -82,7 +64,7 @@ pub struct Retriable<'a, S> {
     /// The request id for the writes of a signed-in visitor, if other users may have chosen the same key.
     id_of_user: Option<String>,
     caller: Caller,
-    /// The digest of the request, as format 5 compares it.
+    /// The digest of the request, if a retry must repeat it.
     request: Bytes,
     is_visitor: bool,
     /// Whether a retry waits for an attempt that is still running.
@@ -126,7 +108,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Identifies the invocation of the guest `label` under the request id of `context`.
     pub fn new(cx: &'a Cx, label: &str, context: &Context) -> Retriable<'a, S> {
         let (invoker, id) = context.invoker();
-        let entity = (!id.is_empty() && cx.is_active(Format::V5)).then(|| entity_of(label, id));
+        let entity = (!id.is_empty()).then(|| entity_of(label, id));
         let caller = Caller { id: id.into(), ..Caller::default() };
         let (stable_entity, request, is_visitor, policy, step, announcement, service) = Default::default();
         Retriable {
@@ -151,7 +133,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     }
 
     /// Identifies the invocation for a request to a public URL. Its response is returned only to a request with the
-    /// same host, headers and user. `entity` does not depend on the user, because format 5 knows of none.
+    /// same host, headers and user. `entity` does not depend on the user, so that it finds what format 5 has stored.
     pub fn of_visit(cx: &'a Cx, label: &str, Serve { request, context, .. }: &Serve) -> Retriable<'a, S> {
         if context.invoker().1.is_empty() {
             return Retriable::new(cx, label, context).for_end_user();
@@ -208,10 +190,10 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Like [`Retriable::for_trigger`], but stores no response. `has_failed` tells whether one reports a failure.
     pub fn for_step(self, step: Step, has_failed: fn(&HttpResponse) -> bool) -> Self {
         let (runs_once, success) = (step.once, Success::Nothing(has_failed));
-        let Step { edition, is_afresh, empty_for, is_forced, .. } = step;
-        let options = Some(StepOptions { edition, is_afresh, empty_for, is_forced });
+        let Step { is_afresh, empty_for, is_forced, .. } = step;
+        let options = StepOptions { is_afresh, empty_for, is_forced };
         let policy = Policy { renews: true, can_wait: !runs_once, runs_once, success, step: options, ..self.policy };
-        Retriable { entity: self.entity.filter(|_| self.cx.is_active(Format::V6)), policy, step, ..self }
+        Retriable { policy, step, ..self }
     }
 
     /// Makes one write under the handler's own request id. The guest's calls have other ids, so without this write a
@@ -234,13 +216,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         F: Future<Output = Result<HttpResponse>>,
     {
         self.announcement = self.announcement_for(Invoker::Caller);
-        // Gate: `~Start` for functions that jobs call.
-        if self.cx.is_active(Format::V7) {
-            self.job_announcement = self.announcement_for(Invoker::Trigger);
-        }
-        if !self.cx.is_active(Format::V6) {
-            self.announcement.make().await?;
-        }
+        self.job_announcement = self.announcement_for(Invoker::Trigger);
         let result = self.announcement.make_if_slow(self.cx, pin!(self.run(attempt))).await;
         let announced = self.job_announcement.make().await.map_err(not_stored);
         self.announcement.make().await?;
@@ -266,13 +242,6 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         F: Future<Output = Result<HttpResponse>>,
     {
         let Some(entity) = &self.entity else { return attempt(self.effects(None, vec![])).await };
-        if !self.cx.is_active(Format::V6) {
-            // Format 5 would return this user's response to others.
-            if self.is_signed_in {
-                return Err(format_is_unknown());
-            }
-            return Box::pin(self.run_in_format_5(entity, attempt, is_storable)).await;
-        }
         Box::pin(self.run_with_journal(entity, attempt, is_storable)).await
     }
 
@@ -322,10 +291,6 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Keeps the journal and the request ids of its writes for at least `time`, and returns whether it could.
     #[doc(hidden)]
     pub async fn retain(&self, time: Duration) -> bool {
-        // Gate: longer retention of journals.
-        if !self.cx.is_active(Format::V7) {
-            return false;
-        }
         let mut request = RetainRequest::lasting(self.cx.node_context().now(), time);
         request.entities.extend(self.entity.clone().map(|entity| (S::NAME.to_string(), entity)));
         // The call is numbered separately, so that the job's other calls keep their request ids.
@@ -334,7 +299,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
 
     fn effects(&self, store: Option<Store>, writes: Vec<String>) -> Arc<Effects> {
         let may_exist = self.step.is_retry || !writes.is_empty();
-        let older = OlderAttempts { may_exist, writes, refusals: self.step.refusals.clone() };
+        let older = OlderAttempts { may_exist, writes };
         let (mut caller, announcement) = (self.caller.clone(), self.announcement.clone());
         // The writes of an attempt in format 5 keep their ids.
         if let Some(id) = self.id_of_user.as_ref().filter(|_| !may_exist) {
@@ -342,43 +307,6 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         }
         let (policy, contract) = (self.policy, self.contract.clone());
         Arc::new(Effects { policy, store, caller, older, announcement, contract, ..Effects::default() })
-    }
-
-    async fn run_in_format_5<F: Future<Output = Result<HttpResponse>>>(
-        &self,
-        invocation: &str,
-        attempt: impl FnOnce(Arc<Effects>) -> F,
-        is_storable: impl FnOnce() -> bool,
-    ) -> Result<HttpResponse> {
-        let cx = self.cx.under(&format!(" attempt {}", hex(&self.cx.node_context().random::<16>())));
-        let recall = || cx.call(Recall::<S> { invocation: invocation.into(), service: PhantomData });
-        let record = |attempts| {
-            let seconds = self.invoker.retention().as_secs();
-            cx.call(Record::<S> { invocation: invocation.into(), attempts, seconds, service: PhantomData })
-        };
-        let earlier = recall().await.map_err(without_id)?;
-        if let Some(response) = self.response_of(&earlier)? {
-            return Ok(response);
-        }
-        let effects = self.effects(None, earlier.writes.clone());
-        let (result, is_storable) = (attempt(effects.clone()).await, is_storable());
-        let response = match (result, self.policy.success) {
-            (Ok(response), Success::Status) if response.status < 400 => HttpResponse::default().status(response.status),
-            (Ok(response), _) if response.status < 400 && is_storable => response,
-            (unstored, _) => {
-                if effects.writes() != earlier.writes {
-                    // A failure is ignored, because the caller needs the result of this attempt.
-                    let _ = record(Attempts::default().writes(effects.writes())).await;
-                }
-                return unstored;
-            }
-        };
-        match record(Attempts::default().request(self.request.clone()).response(Some(response.clone()))).await {
-            // A concurrent attempt succeeded first, and both callers must get the same response.
-            Ok(false) => Ok(self.response_of(&recall().await.map_err(not_stored)?)?.unwrap_or(response)),
-            Err(error) if !error.is(&DISK_FULL) => Err(not_stored(error)),
-            _ => Ok(response),
-        }
     }
 
     fn response_of(&self, attempts: &Attempts) -> Result<Option<HttpResponse>> {

@@ -26,36 +26,34 @@ use wire::endpoint::property::Property;
 use wire::error::reasons::{ID_REUSED, NO_LEADER};
 use wire::{Endpoint, Outcome};
 
-/// A program, its edition, its allowed endings, and the mutants that it detects. An ending has the result, the record's
+/// A program, its allowed endings, and the mutants that it detects. An ending has the result, the record's
 /// status and the other effects. Some seed must reach the first ending.
-type Case = (&'static str, i32, &'static [&'static str], &'static [Mutant]);
+type Case = (&'static str, &'static [&'static str], &'static [Mutant]);
 
 const REFUNDED: &[&str] = &["stopped new Debit Credit", "ok new Debit POST"];
 const EDIT_SURVIVES: &[&str] = &["stopped edited log POST", "ok edited log POST"];
 const CASES: &[Case] = &[
-    ("status", 0, &["ok sent POST"], &[Mutant::NeverBranch]),
-    ("status", 2027, &["ok sent POST"], &[]),
-    ("status and read", 2027, &["ok sent POST"], &[]),
-    ("finally", 0, &["ok idle POST"], &[Mutant::NeverSupersede]),
-    ("second order", 0, &["stopped new orders POST", "ok new POST orders"], &[Mutant::BranchAnyWrite]),
-    ("other table", 0, &["ok new errors POST orders", "ok new POST orders"], &[]),
-    ("status and refund", 0, &["stopped error Credit POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
-    ("late read", 0, &["stopped sent POST", "ok sent POST"], &[Mutant::ReplayOverwrittenRead]),
-    ("waiting", 0, &["ok waiting Debit", "ok new Debit"], &[]),
-    ("own mark", 0, &["ok done Debit"], &[Mutant::SkipReadWrite]),
-    ("claim", 2027, &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
-    ("booked", 2027, &["stopped error POST", "ok booked POST"], &[Mutant::IgnoreLeftover]),
-    ("refund", 2027, REFUNDED, &[Mutant::IgnorePayments]),
-    ("timeout", 2027, REFUNDED, &[Mutant::RepeatTimeout]),
-    ("bad deploy", 2027, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::BypassPayment]),
-    ("edit", 2027, EDIT_SURVIVES, &[Mutant::NeverGuard, Mutant::GuardOnlyNewWrites]),
-    ("edit and increment", 2027, EDIT_SURVIVES, &[Mutant::HideEdit]),
-    ("backfill and increment", 2027, &["ok new log POST"], &[Mutant::ForgetGuard]),
-    ("adoption", 0, &["ok new log POST", "ok edited log POST"], &[Mutant::ForgetEdition]),
-    ("afresh poll", 0, &["ok ready Debit"], &[Mutant::RenewKeyed, Mutant::KeepUnkeyed]),
-    ("afresh payment", 0, &["stopped new Debit", "stopped new", "ok new Debit POST"], &[Mutant::EmptyAfterPayment]),
-    ("afresh refund", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::EmptyAfterPayment]),
-    ("afresh sold out", 0, &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::IgnoreRefunds]),
+    ("status", &["ok sent POST"], &[Mutant::NeverBranch]),
+    ("status and read", &["ok sent POST"], &[]),
+    ("finally", &["ok idle POST"], &[Mutant::NeverSupersede]),
+    ("second order", &["stopped new orders POST", "ok new POST orders"], &[Mutant::BranchAnyWrite]),
+    ("other table", &["ok new errors POST orders", "ok new POST orders"], &[]),
+    ("status and refund", &["stopped error Credit POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
+    ("late read", &["stopped sent POST", "ok sent POST"], &[Mutant::ReplayOverwrittenRead]),
+    ("waiting", &["stopped waiting", "ok new Debit"], &[]),
+    ("own mark", &["ok done Debit"], &[]),
+    ("claim", &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
+    ("booked", &["stopped error POST", "ok booked POST"], &[Mutant::IgnoreLeftover]),
+    ("refund", REFUNDED, &[Mutant::IgnorePayments]),
+    ("timeout", REFUNDED, &[Mutant::RepeatTimeout]),
+    ("bad deploy", &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::BypassPayment]),
+    ("edit", EDIT_SURVIVES, &[Mutant::NeverGuard, Mutant::GuardOnlyNewWrites]),
+    ("edit and increment", EDIT_SURVIVES, &[Mutant::HideEdit]),
+    ("backfill and increment", &["ok new log POST"], &[Mutant::ForgetGuard]),
+    ("afresh poll", &["ok ready Debit"], &[Mutant::RenewKeyed, Mutant::KeepUnkeyed]),
+    ("afresh payment", &["stopped new Debit", "stopped new", "ok new Debit POST"], &[Mutant::EmptyAfterPayment]),
+    ("afresh refund", &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::EmptyAfterPayment]),
+    ("afresh sold out", &[REFUNDED[0], REFUNDED[1], "stopped new Debit"], &[Mutant::IgnoreRefunds]),
 ];
 /// The programs that give up and refund without having seen a failed request. An earlier step has made the charge.
 const REFUNDING: [&str; 4] = ["lost race", "afresh lost race", "afresh not in stock", "afresh exception"];
@@ -265,7 +263,7 @@ impl Code<'_> {
                 };
                 if is_sent { Ok(()) } else { self.pay("Credit", key).await.and(require(false)) }
             }
-            "edit" | "edit and increment" | "backfill and increment" | "adoption" => {
+            "edit" | "edit and increment" | "backfill and increment" => {
                 let status = self.status("orders").await?;
                 self.create("log", false).await?;
                 require(self.post().await)?;
@@ -347,9 +345,9 @@ impl Gateway for World {
     }
 }
 
-async fn attempt(cx: &Cx, program: &str, edition: i32) -> Result<HttpResponse> {
+async fn attempt(cx: &Cx, program: &str) -> Result<HttpResponse> {
     let context = &Context { request_id: Invoker::Trigger.request_id("one"), ..Context::default() };
-    let (settings, code) = (Settings::default().edition(edition), || async { Ok(vec![]) }.boxed());
+    let (settings, code) = (Settings::default(), || async { Ok(vec![]) }.boxed());
     let guest = &Guest { label: "guest".into(), settings: &settings, digest: program, code: &code };
     Retriable::<World>::new(cx, "guest", context)
         .for_trigger()
@@ -358,7 +356,7 @@ async fn attempt(cx: &Cx, program: &str, edition: i32) -> Result<HttpResponse> {
 }
 
 /// Returns the ending of a program.
-fn simulate(program: &str, mut edition: i32, seed: u64) -> String {
+fn simulate(program: &str, seed: u64) -> String {
     let world = World(Arc::new(Mutex::new(State { seed, status: "new".into(), version: 1, ..State::default() })));
     let sandbox = Sandbox::new(replies::declare::<World>(Service::new(World::NAME, "")));
     sandbox.provide(Arc::new(SharedEngine(Arc::new(world.clone()))));
@@ -377,14 +375,10 @@ fn simulate(program: &str, mut edition: i32, seed: u64) -> String {
         match program {
             "edit" | "edit and increment" if number == edited_at => world.lock().edit(),
             "backfill and increment" if number == recovers_at => world.lock().version += 1,
-            "adoption" if number == recovers_at => {
-                world.lock().edit();
-                edition = 2027;
-            }
             _ => {}
         }
         let cx = sandbox.cx();
-        let mut running = Box::pin(attempt(&cx, program, edition));
+        let mut running = Box::pin(attempt(&cx, program));
         // A stop takes effect at the second poll.
         let mut polls = (0..20).map(|_| running.poll_unpin(&mut std::task::Context::from_waker(Waker::noop())));
         match polls.find(Poll::is_ready) {
@@ -403,8 +397,8 @@ fn simulate(program: &str, mut edition: i32, seed: u64) -> String {
 #[test]
 fn code_that_handles_a_failure_ends_correctly_or_is_stopped() {
     let mut wrong = BTreeMap::new();
-    for (program, edition, allowed, _) in CASES {
-        let endings: Vec<String> = (0..SEEDS).map(|seed| simulate(program, *edition, seed)).collect();
+    for (program, allowed, _) in CASES {
+        let endings: Vec<String> = (0..SEEDS).map(|seed| simulate(program, seed)).collect();
         if !endings.iter().any(|ending| ending == allowed[0]) {
             wrong.insert(format!("{program} never ended with {}", allowed[0]), 0);
         }
@@ -422,7 +416,7 @@ fn nothing_is_delivered_after_a_refund_of_any_kind() {
             let program = format!("{name} through {service}.{endpoint}");
             let refunded = format!("stopped new {endpoint}");
             let allowed = [refunded.as_str(), "stopped new", "ok new POST"];
-            let endings = |seeds| (0..seeds).map(|seed| simulate(&program, 2027, seed));
+            let endings = |seeds| (0..seeds).map(|seed| simulate(&program, seed));
             let reached: BTreeSet<String> = endings(SEEDS).collect();
             assert!(reached.contains(&refunded), "{program} has not refunded and stopped: {reached:?}");
             assert!(reached.iter().all(|ending| allowed.contains(&ending.as_str())), "{program}: {reached:?}");
@@ -451,7 +445,7 @@ fn a_post_without_a_stored_reply_is_not_sent_again_after_a_refund() {
         (&["wallet.Debit", "wallet.Credit"], false),
         (&["wallet.Debit"], true),
     ] {
-        let mut first = pass_over(vec![Entry::Caller(Caller::default()), Entry::Edition(2027)]);
+        let mut first = pass_over(vec![Entry::Caller(Caller::default())]);
         first.open_fetches.insert(request, Progress::Receiving);
         for endpoint in payments {
             let (endpoint, body) = (String::from(*endpoint), digest(endpoint));
@@ -466,10 +460,10 @@ fn a_post_without_a_stored_reply_is_not_sent_again_after_a_refund() {
 #[test]
 fn the_mutant_of_each_rule_for_retries_is_detected() {
     let mut undetected = vec![];
-    for (program, edition, allowed, mutants) in CASES {
+    for (program, allowed, mutants) in CASES {
         for mutant in *mutants {
             ACTIVE.set(Some(*mutant));
-            if (0..10 * SEEDS).all(|seed| allowed.contains(&simulate(program, *edition, seed).as_str())) {
+            if (0..10 * SEEDS).all(|seed| allowed.contains(&simulate(program, seed).as_str())) {
                 undetected.push(*mutant);
             }
         }

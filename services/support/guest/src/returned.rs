@@ -9,7 +9,7 @@ use crate::gateway::GuestCall;
 use crate::journal::entry::Entry;
 use crate::journal::pass::Begun;
 use crate::outdated::{OUTDATED_RELEASE, is_migrated, tables, writes_records};
-use sdk::{Cx, Format, Result, Time};
+use sdk::{Cx, Result, Time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,8 +21,7 @@ pub struct Returned(BTreeMap<String, Time>);
 impl Returned {
     /// Returns what a repeated write asks for. If a new write asks for records, its time is added to the journal.
     pub fn by(cx: &Cx, effects: &Effects, call: &GuestCall, begun: &Begun) -> Returned {
-        // Gate: the journal entry `Returning`.
-        if !call.is_to_db() || !call.json.contains("returning") || !effects.has_journal() || !cx.is_active(Format::V7) {
+        if !call.is_to_db() || !call.json.contains("returning") || !effects.has_journal() {
             return Returned::default();
         }
         let request: Value = serde_json::from_str(&call.json).unwrap_or_default();
@@ -39,7 +38,7 @@ impl Returned {
         Returned(tables(&request).iter().map(|table| (key(call, table), sent)).collect())
     }
 
-    /// Adds what a write asked for, if its reply has records. Edition 2026 ignores `returning`.
+    /// Adds what a write asked for, if its reply has records.
     pub fn add(&mut self, asked: Returned, reply: &Result<StreamReply>) {
         let Some(reply) = reply.as_ref().ok().filter(|_| !asked.0.is_empty()) else { return };
         let reply: Value = serde_json::from_slice(&reply.response.body.0).unwrap_or_default();

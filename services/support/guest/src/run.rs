@@ -11,7 +11,6 @@ use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TIME_LIMIT, TOO_DEEP, UNSAFE_RETRY};
-use crate::released_text;
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
 use crate::visit::Visitor;
@@ -23,12 +22,8 @@ use std::pin::pin;
 use std::time::Duration;
 use wire::Outcome;
 
-pub use crate::released_text::FAILED_WITH_STATUS;
-
 /// The longest allowed chain of guests that call one another.
 pub const DEPTH_MAX: u32 = 8;
-/// Tells the runtime of scripts the code's edition. The runtime hides this variable from the code.
-const EDITION_VARIABLE: &str = "commons:edition";
 /// How often an attempt starts again because a concurrent one has appended to the journal.
 const RESTARTS_MAX: u32 = 100;
 /// The part of the caller's time limit that is reserved for storing the log and replying.
@@ -86,19 +81,16 @@ impl<'code> Guest<'code> {
         effects: &Effects,
         visitor: Option<&Visitor>,
     ) -> Ran {
-        let (mut logged, has_weak_key) = (vec![], visitors::depends_on_credentials(&request));
-        // A call that has written before the code got its edition must be able to finish under the same key.
-        if has_weak_key && self.settings.rules().refuses_guessable_keys && !effects.lock().pass.is_retry() {
+        // A journal of an earlier release can have writes under such a key, and its call must be able to finish.
+        if visitors::depends_on_credentials(&request) && !effects.lock().pass.is_retry() {
             return Ran { result: Err(visitors::refuse_key()), logs: vec![] };
         }
+        let mut logged = vec![];
         let span = crate::spans::of_code(cx, &self.label);
         let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
         let result =
             trace::within(inside, pin!(self.attempt(cx, context, request, effects, visitor, &mut logged))).await;
         let mut result = effects.conclude(result, &mut logged);
-        if has_weak_key && !effects.writes().is_empty() {
-            logged.extend(visitors::warn_of_key(cx, &self.label).map(|warning| ("warn".into(), warning)));
-        }
         // Overload errors are not logged, because each log line is a write that would add to the load.
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
@@ -139,7 +131,7 @@ impl<'code> Guest<'code> {
     ) -> Result<HttpResponse> {
         let began = cx.node_context().now();
         let (mut until, mut restarts, mut replayed) = (self.deadline(cx, context), 0, None);
-        if let Some(visitor) = visitor.filter(|_| self.settings.is_slow() && cx.is_active(sdk::Format::V6)) {
+        if let Some(visitor) = visitor.filter(|_| self.settings.is_slow()) {
             visitor.announce_long_limit().await;
             until = until.plus(self.settings.limits().wall - USUAL_TIME);
         }
@@ -152,11 +144,8 @@ impl<'code> Guest<'code> {
         let mut is_outdated = false;
         loop {
             let host = host();
-            // Gate: labels, editions, branches and emptying in journals.
-            if cx.is_active(sdk::Format::V7) {
-                effects.prepare(host.id_label(), self.settings.edition)?;
-                effects.note_code(self.digest);
-            }
+            effects.prepare(host.id_label())?;
+            effects.note_code(self.digest);
             let ended = match self.pass(&host, request.clone(), logged).await {
                 // The engine did not take the pass, so the result of an earlier one stands.
                 Ok(Err(error)) if error.outcome == Outcome::NotRun => {
@@ -264,7 +253,6 @@ impl<'code> Guest<'code> {
             _ => error,
         });
         let result = result.and_then(|response| effects.check(response));
-        logged.extend(host.counts().warnings.iter().map(|warning| ("warn".into(), warning.clone())));
         let unfinished = host.counts().unfinished.join(", ");
         if !unfinished.is_empty() {
             logged.push((
@@ -314,13 +302,11 @@ impl<'code> Guest<'code> {
         }
         let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
         let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
-        let edition = (self.settings.edition != 0 && !matches!(language, Language::Wasm))
-            .then(|| (EDITION_VARIABLE.to_string(), self.settings.edition.to_string()));
         let memory = WorkMemory::of(cx);
         let invocation = Invocation {
             request,
             entrypoint: self.settings.entrypoint.clone(),
-            env: env.into_iter().chain(edition).collect(),
+            env: env.into_iter().collect(),
             limits,
             shared_memory_bytes: memory.work_bytes(),
             time: cx.node_context().now().until(until),
@@ -355,10 +341,4 @@ pub fn hide_details(error: Error, detail: &str) -> Error {
     }
     let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
     if is_private { FAILED.because(detail).with_outcome(error.outcome) } else { error }
-}
-
-/// Returns whether an error only reports that a guest has refused its caller with a 4xx status. It reads the
-/// message, and remains for programs of release 0.1.2. Nodes read `FailedAt::status`.
-pub fn is_refusal_by_guest(error: &Error) -> bool {
-    error.is(&FAILED) && released_text::names_4xx_status(&error.detail)
 }

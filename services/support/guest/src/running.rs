@@ -12,7 +12,7 @@ use crate::reasons::TOO_BUSY;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{Either, join, select};
-use sdk::{Bus, Bytes, Cx, Error, Format, Read, Result, Service, Tx};
+use sdk::{Bus, Bytes, Cx, Error, Read, Result, Service, Tx};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 use std::ops::ControlFlow;
@@ -58,7 +58,7 @@ fn take_place(cx: &Cx) -> Result<Place> {
     waiting.0.try_take(&cx.account()).ok_or_else(|| TOO_BUSY.refuse(why).retry_after_ms(1000))
 }
 
-requests! { since(Format::V7);
+requests! {
     /// Marks the invocation as running for at most `seconds`, or removes the mark if that is 0.
     Command MarkRunning { seconds: u64 } -> (), frees true;
 }
@@ -111,8 +111,7 @@ pub async fn share<S: GuestService>(
 ) -> Result<HttpResponse> {
     let Store { cx, invocation, .. } = store;
     // Only a sandbox has no deadline, and sleeping would advance its clock.
-    // Gate: marks of running attempts.
-    let Some(time) = cx.time_left().filter(|_| cx.is_active(Format::V7)) else { return attempt.await };
+    let Some(time) = cx.time_left() else { return attempt.await };
     // tidy: sleep because a short attempt needs no mark
     let attempt = match select(attempt, pin!(cx.sleep(MARKED_AFTER))).await {
         Either::Left((result, _)) => return result,

@@ -8,17 +8,18 @@ use crate::http::BODY_BYTES_MAX;
 use crate::rates::{self, LIMITS};
 use crate::reasons::BAD_ENV;
 use crate::resources::gateway;
+use sdk::screen::Release;
 use sdk::{Cx, Result};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::api_types;
-use wire::error::reasons::{BAD_FIELD, UPGRADE_PENDING};
+use wire::error::reasons::BAD_FIELD;
 use wire::limits::Bound;
 
 /// An environment variable whose value starts with this stands for the secret with the key that follows.
 pub const SECRET_PREFIX: &str = "secret:";
 
-/// The default time limit, and the greatest one before format 6.
+/// The default time limit.
 #[doc(hidden)]
 pub const USUAL_TIME: Duration = Duration::from_secs(30);
 /// The greatest time limit of a function, an app or a step.
@@ -42,9 +43,6 @@ pub const TIMEOUT: Bound = Bound::range(0, USUAL_TIME.as_secs() as i64);
 pub const LONG_TIMEOUT: Bound = Bound::range(0, TIME_MAX.as_secs() as i64);
 /// The range of the memory in MiB.
 pub const MEMORY: Bound = Bound::range(0, 256);
-/// The range of an edition's year.
-#[doc(hidden)]
-pub const EDITION: Bound = Bound::range(0, 9999);
 /// The length limit of a release.
 #[doc(hidden)]
 pub const RELEASE: Bound = Bound::bytes(0, sdk::screen::RELEASE_BYTES_MAX);
@@ -76,18 +74,17 @@ api_types! {
         /// Whether end users who are signed in may call the guest through the API.
         pub end_users: bool,
         /// Whether an HTTP client gets the response as soon as it is ready, while work passed to `waitUntil` continues.
-        /// It needs format 5.
         pub respond_early: bool,
-        /// The edition, or 0 for the default, which is 2026.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
+        /// Holds a position at which stored settings can have a number. It means nothing.
+        #[serde(skip)]
+        pub reserved: i32,
         /// The release that its writes carry, if it has one.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
-        /// The rate limits. They need format 7.
+        /// The rate limits.
         #[schemars(transform = LIMITS.on())]
         pub limit: Vec<String>,
-        /// The name of the script in logged stack traces. It needs format 7.
+        /// The name of the script in logged stack traces.
         #[schemars(transform = FILE.on())]
         pub file: String,
     }
@@ -134,29 +131,20 @@ impl Settings {
         self.limits().wall > USUAL_TIME
     }
 
-    /// Refuses a time limit that some node would not honour.
+    /// Refuses rate limits that are not valid.
     #[doc(hidden)]
-    pub fn check_timeout(&self, cx: &Cx) -> Result<()> {
-        if self.is_slow() && !cx.is_active(sdk::Format::V6) {
-            return Err(UPGRADE_PENDING.refuse("a timeout above 30 seconds needs format 6: upgrade every node first"));
+    pub fn check_rate_limits(&self) -> Result<()> {
+        rates::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))
+    }
+
+    /// Applies the field `release` of a deployment. An empty text leaves the release as it is.
+    #[doc(hidden)]
+    pub fn set_release(&mut self, release: &str) -> Result<()> {
+        if !release.is_empty() {
+            Release::parse(release)?;
+            self.release = release.into();
         }
         Ok(())
-    }
-
-    /// Refuses rate limits that are not valid, or that some node would not enforce.
-    #[doc(hidden)]
-    pub fn check_rate_limits(&self, cx: &Cx) -> Result<()> {
-        rates::check(&self.limit).map_err(|why| BAD_FIELD.refuse(format!("limit: {why}")))?;
-        if self.limit.is_empty() { Ok(()) } else { rates::check_format(|format| cx.is_active(format)) }
-    }
-
-    /// Names the script. The name is dropped while some node could not read it.
-    #[doc(hidden)]
-    pub fn set_file(&mut self, cx: &Cx, file: String) {
-        // Gate: the names of scripts.
-        if cx.is_active(sdk::Format::V7) {
-            self.file = file;
-        }
     }
 
     /// Applies an update. An empty value removes a variable, and an empty list leaves the scopes as they are.

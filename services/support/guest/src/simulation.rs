@@ -14,7 +14,7 @@ use crate::settings::Settings;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 use sdk::retain::{Retained, unless_refused};
-use sdk::{Bytes, Cx, Format, Reason, Result, Sandbox, Service};
+use sdk::{Bytes, Cx, Reason, Result, Sandbox, Service};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
@@ -84,7 +84,7 @@ impl State {
         };
         self.effects.extend(reply.is_ok().then(|| format!("{endpoint} {}", key.0.trim_end_matches(char::is_numeric))));
         // This endpoint refuses after it has had its effect.
-        let late = || FailedAt::attach(Reason::conflict("late").because(""), true, |at| at.status = Some(409));
+        let late = || FailedAt::attach(Reason::conflict("late").because(""), |at| at.status = Some(409));
         let reply = if endpoint == "Book" { Err(late()) } else { reply };
         self.records.insert(key, (json, reply.clone()));
         reply
@@ -244,7 +244,7 @@ impl Gateway for World {
     }
 }
 
-crate::attempts::requests! { since(Format::V5);
+crate::attempts::requests! {
     /// Gives the simulation a handler's context.
     Handler Enter {} -> (), frees false;
     /// Returns the request ids that are extended with a journal.
@@ -292,13 +292,9 @@ fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String
     sandbox.call(Enter::<World>::default()).unwrap();
     let cx = world.lock().cx.take().unwrap();
     let (mut attempts, mut successes) = ([None, None], 0);
-    let newest = if (seed as usize / programs.len()).is_multiple_of(2) { Format::V6 } else { Format::V7 };
     for step in 0..STEPS_MAX {
         world.lock().step = step;
-        // This program writes only from its request, so it is safe without a journal, and is upgraded on the way.
-        let is_upgraded = program != "plain" || step >= world.lock().changes_at;
-        sandbox.set_format(if is_upgraded { newest } else { Format::V5 });
-        if newest == Format::V7 && program != "plain" && attempts.iter().all(Option::is_none) {
+        if attempts.iter().all(Option::is_none) {
             // Weeks pass, in which every request id expires that the journal does not extend.
             let invocation = replies::entity_of("guest", "one");
             let kept = sandbox.call(Extend::<World> { invocation, ..Default::default() }).unwrap();

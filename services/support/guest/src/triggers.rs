@@ -75,9 +75,6 @@ pub fn describe_long_pause(tx: &Tx, topic: &str) -> Result<Option<String>> {
 /// Asks for the trace contexts of a batch of events. A trigger runs even if they cannot be read.
 #[doc(hidden)]
 pub async fn read_causes<R: sdk::Request<Response: Default>>(cx: &sdk::Cx, request: R) -> R::Response {
-    if !cx.is_active(sdk::Format::V6) {
-        return R::Response::default();
-    }
     // The query is numbered separately, so that the job's other calls keep their request ids.
     cx.under(" causes").call(request).await.unwrap_or_default()
 }

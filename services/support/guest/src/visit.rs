@@ -14,7 +14,7 @@ use futures::channel::{mpsc, oneshot};
 use futures::future::{BoxFuture, Either, Shared, join, select};
 use futures::{FutureExt, SinkExt, StreamExt};
 use schemars::JsonSchema;
-use sdk::{Bus, Bytes, Cx, Format, Listener, Request, Result, Service, Sink};
+use sdk::{Bus, Bytes, Cx, Listener, Request, Result, Service, Sink};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -29,8 +29,6 @@ pub const SIGNAL: &str = "~Signal";
 
 /// Carries the pieces of a request's body to the node that runs the guest. The topic is the id of the visit.
 static PIECES: Bus<Signal> = Bus::new("visit-pieces");
-/// Only nodes of release 0.1.2 listen to this bus.
-static DEPARTURES: Bus<Signal> = Bus::new("visit-departures");
 
 api_types! {
     /// A request to a public URL.
@@ -51,8 +49,8 @@ api_types! {
         pub piece: Bytes,
         /// Whether the response is complete. If the stream ends without such a part, the response is truncated.
         pub is_last: bool,
-        /// Whether the guest keeps running after the response. Only nodes of release 0.1.2 need to know. From
-        /// format 6 on, a first part with only this field says that the guest's time limit is above 30 seconds.
+        /// Whether the guest keeps running after the response. A first part with only this field says that the
+        /// guest's time limit is above 30 seconds.
         pub goes_on: bool,
         /// Whether the guest waits for the next piece of the request's body.
         pub wants_piece: bool,
@@ -70,8 +68,6 @@ api_types! {
         pub is_last: bool,
         /// Why the rest of the body cannot be read, if it cannot.
         pub error: String,
-        /// Whether the visitor has stopped reading the response.
-        pub has_left: bool,
     }
 }
 
@@ -99,7 +95,6 @@ macro_rules! requests {
             const SERVICE: &'static str = S::NAME;
             const ENDPOINT: &'static str = $endpoint;
             const INTERNAL: bool = true;
-            const SINCE: Format = Format::V5;
             const BODY_BYTES_MAX: usize = 2 << 20;
         }
     )*};
@@ -156,7 +151,7 @@ async fn answer<S: PublicService>(visitor: Visitor, serve: Serve) -> Result<()> 
 }
 
 async fn signal<S>(cx: Cx, SignalRequest { body, .. }: SignalRequest<S>) -> Result<()> {
-    cx.publish(if body.has_left { &DEPARTURES } else { &PIECES }, &body.id, &body).await
+    cx.publish(&PIECES, &body.id, &body).await
 }
 
 /// The visitor who waits for a guest's response.

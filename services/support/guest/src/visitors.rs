@@ -6,18 +6,14 @@ use crate::daily_budget::DailyBudget;
 use crate::http::{ADDRESS_HEADER, Header, HttpRequest, HttpResponse, USER_HEADER};
 use crate::journal::entry::digest;
 use crate::reasons::GUESSABLE_KEY;
-use sdk::{Bytes, Cx, Error, Time, hex};
+use sdk::{Bytes, Cx, Error, hex};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 /// Under a key that can be guessed, a header whose name contains one of these words separates visitors. The server
 /// makes headers such as `authorization` and `cookie` part of the request id.
 const CREDENTIALS: [&str; 7] = ["key", "secret", "jwt", "password", "credential", "user", "email"];
 /// The words in the names of headers that are part of such a request id, and that can change between two attempts.
 const RENEWABLE: [&str; 5] = ["auth", "cookie", "token", "api-key", "session"];
-const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 /// The starts of the names of headers that browsers, proxies and tracing add, and that do not identify a caller.
 #[rustfmt::skip]
 const INCIDENTAL: &[&str] = &[
@@ -71,25 +67,6 @@ pub fn refuse_key() -> Error {
         "Idempotency-Key: beside a cookie or a token it must contain a UUID, or a retry with a renewed one would run \
          again. Send a key such as crypto.randomUUID()",
     )
-}
-
-/// For each account and guest, when it may be warned of guessable keys again.
-#[derive(Default)]
-struct Warned(Mutex<BTreeMap<(Arc<str>, String), Time>>);
-
-/// Returns the warning for a guest that has written under a guessable key, unless this node has recently given it.
-pub fn warn_of_key(cx: &Cx, label: &str) -> Option<String> {
-    let (key, now) = ((cx.account(), label.to_string()), cx.node_context().now());
-    let warned = cx.node_context().resources().get_or_default::<Warned>();
-    let mut warned = warned.0.lock().unwrap_or_else(PoisonError::into_inner);
-    if warned.get(&key).is_some_and(|until| *until > now) {
-        return None;
-    }
-    warned.retain(|_, until| *until > now);
-    warned.insert(key, now.plus(WARNING_INTERVAL));
-    let warning = "a request's Idempotency-Key contains no UUID. If its retry has a renewed cookie or token, it counts \
-                   as another visitor's request, and repeats the writes. Send a key such as crypto.randomUUID()";
-    Some(warning.into())
 }
 
 /// Returns the digest of everything by which a guest may recognise its caller.

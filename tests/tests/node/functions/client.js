@@ -40,13 +40,12 @@ const cases = {
     for (const method of methods) await method();
     return opened;
   },
-  async ignored() {
-    for (const colour of [1, 2]) await commons.helloworld.call({ colour });
-    await (await commons.helloworld.stream({ size: 1 })).return();
-    await commons.actor("Caller", "a").ask();
+  async unknown() {
+    const calls = [commons.helloworld.call({ colour: 1 }), commons.helloworld.stream({ size: 1 })];
+    return Promise.all(calls.map((call) => call.catch(({ reason }) => reason)));
   },
   setPassword: ({ user_id, password }) => commons.user.setPassword({ user_id, password }),
-  update: ({ user_id, password }) => commons.user.update({ id: user_id, password }),
+  update: ({ user_id, password }) => commons.user.update({ id: user_id, password }).catch(({ reason }) => reason),
 };
 
 export default async ({ body }) => ({ result: await cases[body.name](body) });

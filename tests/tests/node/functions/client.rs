@@ -54,16 +54,14 @@ async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
     http.call("/v1/user/Create", &ada).await?.done()?;
     let earlier = json!({"user_id": "ada", "password": "the second password"});
     http.call_with_id("/v1/user/SetPassword", &earlier, "earlier").await?.done()?;
-    for name in ["update", "setPassword"] {
+    for (name, expected) in [("update", json!("unknown_field")), ("setPassword", json!({}))] {
         let call = json!({"name": "client", "request": {"name": name, "user_id": "ada", "password": PASSWORD}});
-        http.call_with_id("/v1/function/Call", &call, name).await?.done()?;
+        assert_eq!(http.call_with_id("/v1/function/Call", &call, name).await?.done()?["response"]["result"], expected);
     }
     let login = http.call("/v1/user/Login", &json!({"username": "ada", "password": PASSWORD})).await?.done()?;
     http.call_with_id("/v1/user/SetPassword", &earlier, "earlier").await?.done()?;
     http.call("/v1/user/ReadSession", &json!({"session_id": login["session"]["id"]})).await?.done()?;
 
-    let logs = http.function("Logs", json!({"name": "client"})).await?.text();
-    assert!(logs.contains("user.Update ignored unknown fields: password"), "{logs}");
     let is_stored = |text: &str| {
         let mut grep = std::process::Command::new("grep");
         grep.args(["-rqsF", text]).arg(node.setup.folder()).status().map(|status| status.success())
@@ -73,20 +71,11 @@ async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
 }
 
 #[tokio::test]
-async fn ignored_fields_are_logged_once_for_each_invocation() -> Result<()> {
+async fn an_unknown_field_is_refused_in_a_call_and_in_a_stream() -> Result<()> {
     let node = node().await?;
-    let http = node.caller();
-    http.deploy("client", SOURCE, json!({})).await?;
-    let class = "export class Caller { ask() { this.call('helloworld', 'Call', { weight: 1 }) } }";
-    http.call_compiled("/v1/actor/Deploy", json!({"source": class, "scopes": ["helloworld"]})).await?.done()?;
-    assert_eq!(http.invoke("client", json!({"name": "ignored"})).await?, json!({}));
-    let logs = http.function("Logs", json!({"name": "client"})).await?.text();
-    for line in ["helloworld.Call ignored unknown fields: colour", "helloworld.Stream ignored unknown fields: size"] {
-        assert_eq!(logs.matches(line).count(), 1, "{logs}");
-    }
-    let logged =
-        || async { Ok(http.call("/v1/actor/Logs", &json!({"class": "Caller"})).await?.text().find("fields: weight")) };
-    wait::until("the warning in the actor's log", TIMEOUT, logged).await?;
+    node.caller().deploy("client", SOURCE, json!({})).await?;
+    let reasons = node.caller().invoke("client", json!({"name": "unknown"})).await?;
+    assert_eq!(reasons["result"], json!(["unknown_field", "unknown_field"]));
     node.check_no_panic()
 }
 

@@ -43,11 +43,8 @@ async fn the_modules_of_node_give_its_results_or_throw() -> Result<()> {
 
     let defers = "if (!('setImmediate' in globalThis)) globalThis.setImmediate = (run) => run('own');
         export const defers = async () => ({ by: await new Promise((resolve) => setImmediate(resolve, 'engine')) })";
-    for (edition, expected) in [(2026, "own"), (2027, "engine")] {
-        let name = format!("defers-{edition}");
-        http.deploy(&name, defers, json!({ "edition": edition })).await?;
-        assert_eq!(http.invoke(&name, json!({})).await?["by"], expected);
-    }
+    http.deploy("defers", defers, json!({})).await?;
+    assert_eq!(http.invoke("defers", json!({})).await?["by"], "engine");
 
     http.deploy("late", "exports.late = ({ body }) => require(body.name)", json!({})).await?;
     for name in ["node:https", "./host.js", "node:../host", "bundle:util"] {

@@ -1,9 +1,9 @@
 //! Tests functions in the real engine: the forms of scripts, their APIs, and their calls of the catalogue.
 
 mod actor_scripts;
+mod checked_calls;
 mod client;
 mod composition;
-mod editions;
 mod end_users;
 mod imports;
 mod instances;

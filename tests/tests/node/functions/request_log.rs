@@ -118,32 +118,30 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
 }
 
 #[tokio::test]
-async fn calls_are_found_and_counted_before_and_after_the_upgrade() -> Result<()> {
-    for formats in ["2-5", "2-6"] {
-        let node = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", formats).start().await?;
-        let http = node.caller();
-        let calls = [
-            ("function/Call", json!({"name": "a"}), "target", "function:a"),
-            ("actor/Call", json!({"class": "B", "key": "k", "method": "m"}), "target", "actor:B"),
-            ("actor/Send", json!({"class": "C", "key": "k", "method": "m"}), "target", "actor:C"),
-            ("workflow/Start", json!({"name": "d", "id": "k"}), "target", "workflow:d"),
-            ("workflow/Signal", json!({"name": "e", "id": "k", "signal": "s"}), "target", "workflow:e"),
-            ("db/Transact", json!({"database": "f"}), "table", "f"),
-            ("db/Read", json!({"table": "g/h", "id": "k"}), "table", "g/h"),
-            ("db/Read", json!({"limit": "many"}), "reason", "bad_body"),
-        ];
-        for (path, body, field, expected) in &calls {
-            let reply = http.call(&format!("/v1/{path}"), body).await?;
-            let span = read(&http, &id_of(&reply)?).await?["spans"][0].take();
-            assert!(span[field] == *expected && span["code"] == reply.code, "{formats} {path}: {span}");
-        }
-        let listed = http.call_account("RecentCalls", json!({"minutes": true, "min_duration_ms": 600_000})).await?;
-        let minutes = listed["minutes"].as_array().into_iter().flatten();
-        let counted: usize = minutes.filter_map(|minute| minute["calls"].as_str()?.parse::<usize>().ok()).sum();
-        assert_eq!((&listed["calls"], counted), (&json!([]), calls.len()));
-        assert_eq!(read(&http, &"ab".repeat(16)).await?["reason"], "no_such_trace");
-        assert_eq!(read(&http, "ab").await?["code"], 400);
+async fn calls_are_found_and_counted() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let http = node.caller();
+    let calls = [
+        ("function/Call", json!({"name": "a"}), "target", "function:a"),
+        ("actor/Call", json!({"class": "B", "key": "k", "method": "m"}), "target", "actor:B"),
+        ("actor/Send", json!({"class": "C", "key": "k", "method": "m"}), "target", "actor:C"),
+        ("workflow/Start", json!({"name": "d", "id": "k"}), "target", "workflow:d"),
+        ("workflow/Signal", json!({"name": "e", "id": "k", "signal": "s"}), "target", "workflow:e"),
+        ("db/Transact", json!({"database": "f"}), "table", "f"),
+        ("db/Read", json!({"table": "g/h", "id": "k"}), "table", "g/h"),
+        ("db/Read", json!({"limit": "many"}), "reason", "bad_body"),
+    ];
+    for (path, body, field, expected) in &calls {
+        let reply = http.call(&format!("/v1/{path}"), body).await?;
+        let span = read(&http, &id_of(&reply)?).await?["spans"][0].take();
+        assert!(span[field] == *expected && span["code"] == reply.code, "{path}: {span}");
     }
+    let listed = http.call_account("RecentCalls", json!({"minutes": true, "min_duration_ms": 600_000})).await?;
+    let minutes = listed["minutes"].as_array().into_iter().flatten();
+    let counted: usize = minutes.filter_map(|minute| minute["calls"].as_str()?.parse::<usize>().ok()).sum();
+    assert_eq!((&listed["calls"], counted), (&json!([]), calls.len()));
+    assert_eq!(read(&http, &"ab".repeat(16)).await?["reason"], "no_such_trace");
+    assert_eq!(read(&http, "ab").await?["code"], 400);
     Ok(())
 }
 

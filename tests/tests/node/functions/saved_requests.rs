@@ -108,13 +108,3 @@ async fn erasures_reach_a_running_node_and_one_that_was_down() -> Result<()> {
     wait_for_file(&cluster.nodes[0], &["after_the_erasure"], &[]).await?;
     cluster.check_no_panic()
 }
-
-#[tokio::test]
-async fn nothing_is_saved_before_format_7() -> Result<()> {
-    let mut node = Setup::new(Verb::Start)?.arg("--groups").arg("1").env("COMMONS_FORMATS", "2-6").start().await?;
-    be_refused(&node.caller(), "db", "orders").await?;
-    node.caller().call("/v1/_/Erase", &json!({"account": "local"})).await?.done()?;
-    node.stop().await?;
-    assert!(!node.path("requests").exists());
-    node.check_no_panic()
-}

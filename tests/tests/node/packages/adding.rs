@@ -107,7 +107,7 @@ fn an_upgrade_from_git_keeps_comments_grants_and_env_and_notices_local_edits() -
 
 #[test]
 fn an_upgrade_that_skips_a_declaration_names_the_version_to_install_first() -> Result<()> {
-    let (folder, table) = (Folder::new("edition = 2027\n")?, "[databases.main.tables.slots]");
+    let (folder, table) = (Folder::new("")?, "[databases.main.tables.slots]");
     let declarations = ["renamed.by = 'owner'", "backfill.size = 1", "dropped = ['note']"];
     folder.commit("v0")?;
     for (number, declaration) in declarations.into_iter().enumerate() {
@@ -127,10 +127,7 @@ fn an_upgrade_that_skips_a_declaration_names_the_version_to_install_first() -> R
     folder.add(&version("without2"))?;
 
     folder.add(&version("v0"))?;
-    folder.add(&format!("{} --force", version("without2")))?;
-    folder.add(&version("v0"))?;
-    folder.edit("app/commons.toml", "edition = 2027", "")?;
-    folder.add(&version("without2"))
+    folder.add(&format!("{} --force", version("without2")))
 }
 
 #[test]

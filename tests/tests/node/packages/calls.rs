@@ -187,8 +187,7 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
         assert!(error["code"] == status && error["id"] == id, "{path}: {error}");
         assert!(error["detail"].as_str().is_some_and(|text| text.contains(detail)), "{path}: {error}");
     }
-    let strict = owner.send("POST", "/v1/my-rooms/Echo", &[("Commons-Strict", "true")], br#"{"txt": ""}"#).await?;
-    assert_eq!(strict.json()?["reason"], "unknown_field");
+    assert_eq!(owner.call("/v1/my-rooms/Echo", &json!({"txt": ""})).await?.json()?["reason"], "unknown_field");
     let stranger = owner.new_account("other").await?;
     for path in ["my-rooms/Echo", "my-room/Echo", "my-rooms.db/Read"] {
         assert_eq!(

@@ -61,18 +61,16 @@ async fn send(http: &Http, path: &str, header: (&str, &str), body: &str) -> Resu
     Ok(http.send("POST", path, &[header], body.as_bytes()).await?)
 }
 
-/// Returns the status, the balance or the reason, and the ignored fields.
+/// Returns the status, and the balance or the reason.
 fn summary(reply: &Reply) -> Result<String> {
     let body = reply.json()?;
     let result = body.get("balance").or(body.get("reason")).and_then(Value::as_str).unwrap_or_default();
-    let ignored = reply.header("commons-ignored-fields").unwrap_or_default();
-    Ok(format!("{} {result} {ignored}", reply.code).trim().into())
+    Ok(format!("{} {result}", reply.code).trim().into())
 }
 
 #[tokio::test]
 async fn declared_endpoints_read_requests_and_refuse_as_a_built_in_one_does() -> Result<()> {
     const FORM: (&str, &str) = ("Content-Type", "application/x-www-form-urlencoded");
-    const STRICT: (&str, &str) = ("Commons-Strict", "true");
     const RETRY: (&str, &str) = ("Idempotency-Key", "one");
     const SAME: Option<&str> = None;
     let node = node().await?;
@@ -83,18 +81,17 @@ async fn declared_endpoints_read_requests_and_refuse_as_a_built_in_one_does() ->
     #[rustfmt::skip]
     let cases = [
         (JSON, r#"{"amount":1,"reference":"a"}"#, "200 99", SAME),
-        (JSON, r#"{"amount":1,"reference":"a","visble":true}"#, "200 98 visble", SAME),
-        (STRICT, r#"{"amount":1,"reference":"a","visble":true}"#, "400 unknown_field", SAME),
-        (JSON, r#"{"amount":1,"reference":"a","visible":null}"#, "200 97", SAME),
-        (FORM, "amount=1&reference=a&visible=true", "200 96", SAME),
+        (JSON, r#"{"amount":1,"reference":"a","visble":true}"#, "400 unknown_field", SAME),
+        (JSON, r#"{"amount":1,"reference":"a","visible":null}"#, "200 98", SAME),
+        (FORM, "amount=1&reference=a&visible=true", "200 97", SAME),
         (JSON, r#"{"amount":1000,"reference":"a"}"#, "400 insufficient_credit", SAME),
         (JSON, "[]", "400 bad_body", SAME),
-        (RETRY, r#"{"amount":1,"reference":"a"}"#, "200 95", SAME),
-        (RETRY, r#"{"reference":"a","amount":1}"#, "200 95", SAME),
+        (RETRY, r#"{"amount":1,"reference":"a"}"#, "200 96", SAME),
+        (RETRY, r#"{"reference":"a","amount":1}"#, "200 96", SAME),
         (RETRY, r#"{"amount":2,"reference":"a"}"#, "422 request_id_reused", SAME),
         // A declared schema is checked as it is written, so a value must have exactly its type.
         (JSON, r#"{"amount":[],"reference":"a"}"#, "400 bad_body", Some("400 bad_field")),
-        (JSON, r#"{"amount":"1","reference":"a"}"#, "200 94", Some("400 bad_field")),
+        (JSON, r#"{"amount":"1","reference":"a"}"#, "200 95", Some("400 bad_field")),
     ];
     for (header, body, built_in, declared) in cases {
         let declared = declared.unwrap_or(built_in);

@@ -4,7 +4,6 @@ use super::{Project, add, assert_has, host, node};
 use anyhow::Result;
 use serde_json::{Value, json};
 use tests::http::Http;
-use tests::{Setup, Verb};
 
 const PROJECT: &str = r#"
 name = "desk"
@@ -151,20 +150,20 @@ async fn a_projects_endpoints_are_pushed_pulled_renamed_and_rolled_back() -> Res
 }
 
 #[tokio::test]
-async fn a_cluster_with_older_nodes_refuses_the_newer_endpoints() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").env("COMMONS_FORMATS", "5-6").start().await?;
+async fn an_undeclared_field_of_a_visitor_never_reaches_the_handler() -> Result<()> {
+    let node = node().await?;
     let desk = host(&node, "desk").await?;
-    write(&desk, PROJECT)?;
-    assert_has(&desk.refused("push")?, &["does not support [api]", "nothing was changed"]);
-    let declaring = |declaration: Value| json!({"name": "a-b", "interface": {"endpoints": {"Count": declaration}}});
-    for request in [
-        json!({"name": "a-b", "project": true}),
-        json!({"name": "a-b", "interface": {"workers": true}}),
-        declaring(json!({"visitors": true})),
-        declaring(json!({"stream": true})),
-        declaring(json!({"limit": ["1/h"]})),
-    ] {
-        assert_eq!(result(&desk.http, "package/Prepare", "", request.clone()).await?, "upgrade_pending", "{request}");
+    let schema = "request.properties = { name.type = 'string', pets.items.properties.name.type = 'string' }";
+    write(&desk, &PROJECT.replace("visitors = true", &format!("visitors = true\n{schema}")))?;
+    desk.done("push")?;
+    let page = desk.http.call_account("CreatePublishableToken", json!({"scopes": ["desk-api"]})).await?;
+    let visitor = Http::new(desk.http.at, page["secret"].as_str().map(String::from));
+    for caller in [&visitor, &desk.http] {
+        for request in [json!({"name": "ann", "role": "admin"}), json!({"pets": [{"name": "rex", "role": "admin"}]})] {
+            assert_eq!(result(caller, "desk-api/Count", "", request).await?, "unknown_field");
+        }
     }
+    let declared = json!({"name": "ann", "pets": [{"name": "rex"}]});
+    assert_eq!(result(&visitor, "desk-api/Count", "", declared).await?, "hello nobody 1");
     node.check_no_panic()
 }

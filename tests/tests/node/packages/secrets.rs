@@ -1,10 +1,8 @@
 //! An installation reads the current values of the secrets that its installer has given it, and no others.
 
-use super::{add, assert_has, host};
+use super::{add, assert_has, host, node};
 use anyhow::Result;
 use serde_json::json;
-use std::time::Duration;
-use tests::{Setup, Verb, wait};
 
 const PACKAGE: &str = "[service]\nmain = 'api.js'\nenv.KEY = ''\n\
     [endpoints.Show]\nreads = true\nresponse.properties.text.type = 'string'\n";
@@ -15,8 +13,8 @@ export async function Show() {
 }";
 
 #[tokio::test]
-async fn a_copied_secret_works_until_a_push_replaces_it_with_a_reference() -> Result<()> {
-    let mut node = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", "2-6").start().await?;
+async fn an_installation_reads_the_current_value_of_its_secrets_and_no_others() -> Result<()> {
+    let node = node().await?;
     let host = host(&node, "rotation").await?;
     let set = async |key: &str, value: &str| host.call("secret.Set", json!({ "key": key, "value": value })).await;
     let shown = async || anyhow::Ok(host.call("a-one.Show", json!({})).await?["text"].take());
@@ -26,19 +24,8 @@ async fn a_copied_secret_works_until_a_push_replaces_it_with_a_reference() -> Re
     add(&host, "a-one", &[("commons.toml", PACKAGE), ("api.js", API)], &[])?;
     let without = std::fs::read_to_string(host.folder.join("commons.toml"))?;
     host.write("commons.toml", format!("{without}env.KEY = 'secret:key'\n"))?;
-    host.done("push")?;
-    set("key", "second").await?;
-    assert_eq!(host.done("push")?, "update services.a-one the secret key is copied in");
-
-    node.stop().await?;
-    node.setup.set_env("COMMONS_FORMATS", "2-7");
-    node.restart().await?;
-    wait::until("format 7", Duration::from_secs(60), || async {
-        Ok(host.call("account.Whoami", json!({})).await?["newest_edition"].as_i64())
-    })
-    .await?;
-    assert_eq!(shown().await?, "second second - - - -");
     assert_has(&host.done("push")?, &["it reads the secret key at each call"]);
+    assert_eq!(shown().await?, "first first - - - -");
     assert_eq!(host.call("a-one.secret.List", json!({ "prefix": "commons-host/" })).await?["keys"], json!([]));
     set("key", "third").await?;
     assert_eq!(shown().await?, "third third - - - -");

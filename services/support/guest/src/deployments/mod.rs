@@ -5,7 +5,7 @@
 //! [`Deployed::add_version`], and ends with [`Deployed::activate`] or [`Deployed::fail`]. The old version stays in use
 //! meanwhile.
 //!
-//! Each service has its own types for the record, the versions and the requests, because their layouts are released. It
+//! Each service has its own types for the record, the versions and the requests, because their layouts are stored. It
 //! implements [`Deployed`] for its record, and declares the tables of this module.
 
 mod changes;

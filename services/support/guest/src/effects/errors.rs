@@ -105,3 +105,12 @@ pub(crate) fn outdated_reads(cause: &Error) -> Error {
         cause.detail
     ))
 }
+
+pub(crate) fn no_longer_valid(write: &Write, refusal: &Error) -> Error {
+    unsafe_retry(format!(
+        "the call {} may have taken effect before the upgrade, and its request is refused as not valid: {}. Check what \
+         the earlier attempt has done, and begin again under a new id",
+        write.name(),
+        refusal.detail
+    ))
+}

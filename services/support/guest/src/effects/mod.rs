@@ -4,7 +4,7 @@ mod delegated;
 mod errors;
 mod retries;
 
-pub(crate) use errors::{has_run, not_stored, outdated_reads, unrecorded_success};
+pub(crate) use errors::{has_run, no_longer_valid, not_stored, outdated_reads, unrecorded_success};
 pub(crate) use retries::StepOptions;
 
 use crate::announcement::Announcement;
@@ -20,7 +20,6 @@ use crate::visitors;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join};
 use sdk::{Error, Result};
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use wire::Outcome;
@@ -52,7 +51,7 @@ pub(crate) struct Policy {
     /// Whether the invocation's key cannot be guessed, so that a retry with other headers is from the same caller.
     pub has_one_caller: bool,
     pub success: Success,
-    pub step: Option<StepOptions>,
+    pub step: StepOptions,
 }
 
 /// What is stored when an attempt succeeds.
@@ -71,8 +70,6 @@ pub(crate) struct OlderAttempts {
     pub may_exist: bool,
     /// The names of their writes, such as `wallet.Debit #1`.
     pub writes: Vec<String>,
-    /// How often each write was refused.
-    pub refusals: BTreeMap<String, u32>,
 }
 
 type Appending = Shared<BoxFuture<'static, Result<Option<Revision>>>>;
@@ -81,8 +78,10 @@ type Appending = Shared<BoxFuture<'static, Result<Option<Revision>>>>;
 pub(crate) struct State {
     pub pass: Pass,
     pub changed: Changed,
-    /// Whether the journal is known to have the observations of other code.
+    /// Whether the journal may have the observations of other code.
     pub has_other_code: bool,
+    /// Whether the journal's writes were made by a release that accepted requests which are not valid.
+    pub has_unchecked_writes: bool,
     /// The passes that may follow. They are dropped when the stored journal changes.
     later: std::vec::IntoIter<Pass>,
     revision: Revision,
@@ -127,18 +126,6 @@ pub(crate) struct Ending {
 }
 
 impl Effects {
-    /// Starts an attempt without a journal. `refusals` counts how often [`Effects::refused`] returned each write in
-    /// earlier attempts. The counts must be stored before the attempt begins, because they are part of the request ids.
-    pub fn after_refusals(refusals: BTreeMap<String, u32>) -> Effects {
-        Effects { older: OlderAttempts { refusals, ..OlderAttempts::default() }, ..Effects::default() }
-    }
-
-    /// Returns the refused writes that a retry can safely repeat under a new request id. It is empty for an attempt
-    /// with a journal, which counts them itself.
-    pub fn refused(&self) -> Vec<String> {
-        if self.has_journal() { vec![] } else { self.lock().pass.renewable() }
-    }
-
     /// Deletes the journal's observations, once the service has stored the attempt's result.
     pub async fn drop_observations(&self) {
         self.lock().pass.drop_observations();
@@ -187,6 +174,10 @@ impl Effects {
         if is_finished && has_other_caller {
             return Err(has_run());
         }
+        // Only journals of edition 2026 do not name their code.
+        let names_code = entries.iter().any(|entry| matches!(entry, Entry::Code(_)));
+        let has_writes = entries.iter().any(|entry| entry.used_id().is_some());
+        let has_unchecked_writes = has_writes && !names_code || !self.older.writes.is_empty();
         if entries.is_empty() {
             entries.push(Entry::Caller(self.caller.clone()));
             entries.extend(self.older.may_exist.then_some(Entry::Inherited));
@@ -204,7 +195,15 @@ impl Effects {
             pass.hide_replies();
         }
         pass.fetched.append(&mut state.pass.fetched);
-        *state = State { pass, revision, has_other_caller, is_finished, was_delegated, ..State::default() };
+        *state = State {
+            pass,
+            revision,
+            has_unchecked_writes,
+            has_other_caller,
+            is_finished,
+            was_delegated,
+            ..State::default()
+        };
         Ok(None)
     }
 
@@ -243,7 +242,7 @@ impl Effects {
             return Ok(None);
         }
         let mut state = self.lock();
-        write.renewals = state.pass.renewals(short_id).max(self.older.refusals.get(short_id).copied().unwrap_or(0));
+        write.renewals = state.pass.renewals(short_id);
         match state.pass.begin_write(write.clone()) {
             Err(Conflict::Changed) if !state.pass.is_strict && state.pass.mode == Mode::Replay => {
                 drop(state);
@@ -265,10 +264,7 @@ impl Effects {
     /// Returns whether an attempt without a journal may have acted on other observations.
     pub(crate) fn may_differ_from_older_attempt(&self) -> bool {
         let entries = &self.lock().pass.entries;
-        match self.has_journal() {
-            true => entries.contains(&Entry::Inherited) && entries.iter().any(Entry::is_observation),
-            false => self.older.may_exist,
-        }
+        entries.contains(&Entry::Inherited) && entries.iter().any(Entry::is_observation)
     }
 
     /// Returns whether a response may begin before the pass has ended.

@@ -8,7 +8,6 @@ use crate::journal::records::Records;
 use crate::reasons::{FAILED, unsafe_retry};
 use sdk::{Error, Result};
 use std::sync::{MutexGuard, PoisonError};
-use wire::error::reasons::UPGRADE_PENDING;
 
 const WARNINGS_MAX: usize = 5;
 const FINAL_FAILURE: &str = "the failure is final, because the code may have made a payment after it, such as a refund. \
@@ -36,8 +35,6 @@ pub(crate) struct Findings {
 /// What a workflow has decided for an attempt of a step.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct StepOptions {
-    /// The edition of the run, which takes the place of the code's.
-    pub edition: i32,
     pub is_afresh: bool,
     /// The number of an operator's request to empty the journal, or 0.
     pub empty_for: u32,
@@ -49,13 +46,13 @@ impl Effects {
         self.findings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Prepares the next pass for everything that journals have since format 7.
-    pub(crate) fn prepare(&self, label: &str, edition: i32) -> Result<()> {
+    /// Gives the next pass the guest's label, and applies the options of a step.
+    pub(crate) fn prepare(&self, label: &str) -> Result<()> {
         self.check_not_delegated()?;
-        let options = self.policy.step.unwrap_or(StepOptions { edition, ..StepOptions::default() });
+        let options = self.policy.step;
         {
             let pass = &mut self.lock().pass;
-            pass.enter_format_7(label, options.edition);
+            pass.note_label(label);
             if ![0, pass.emptied_for()].contains(&options.empty_for) {
                 if let Some(risk) = pass.risk_of_emptying().filter(|_| !options.is_forced) {
                     return Err(unsafe_retry(not_afresh(&risk)));
@@ -72,8 +69,8 @@ impl Effects {
         let own = Entry::Code(digest.into());
         let named = pass.entries.iter().rfind(|entry| matches!(entry, Entry::Code(_)));
         let has_writes = pass.entries.iter().any(|entry| entry.write().is_some());
-        *has_other_code = has_writes && named.is_some_and(|named| *named != own);
-        if !has_writes && named != Some(&own) && pass.is_guarded() {
+        *has_other_code = has_writes && named != Some(&own);
+        if !has_writes && named != Some(&own) {
             pass.entries.push(own);
         }
     }
@@ -94,15 +91,12 @@ impl Effects {
     /// Notes that the code wants an empty journal after a failure. It fails if the code must not run.
     pub(crate) fn retry_afresh(&self) -> Result<()> {
         let State { pass, has_other_caller, is_finished, .. } = &mut *self.lock();
-        if !pass.setup.has_format_7 {
-            return Err(UPGRADE_PENDING.refuse("retry: \"afresh\" needs format 7: upgrade every node first"));
-        }
         if pass.entries.contains(&Entry::Halted) {
             return Err(unsafe_retry(not_afresh(&pass.risk_of_emptying().unwrap_or_default())));
         }
         // A request that may be somebody else's, or that follows a success, can only repeat the journalled writes.
         if !*has_other_caller && !*is_finished {
-            pass.set_afresh();
+            pass.setup.is_afresh = true;
         }
         Ok(())
     }
@@ -132,7 +126,7 @@ impl Effects {
         } else if !pass.has_final_failure() {
             findings.why_final = None;
         }
-        let risk = pass.risk_of_emptying().filter(|_| pass.setup.has_format_7);
+        let risk = pass.risk_of_emptying();
         findings.keeps_failure |= pass.keeps_failure();
         findings.has_paid |= risk.is_some();
         let accepted = |pass: &Pass| pass.entries.iter().filter_map(Entry::reply).filter(|it| it.is_accepted()).count();
@@ -154,9 +148,7 @@ impl Effects {
 
     /// Notes that the code fails on the journal's observations, and makes other writes on new ones.
     pub(crate) fn note_stuck(&self) {
-        if self.lock().pass.is_guarded() {
-            self.findings().why_final.get_or_insert_with(|| STUCK.into());
-        }
+        self.findings().why_final.get_or_insert_with(|| STUCK.into());
     }
 
     /// Adds the attempt's findings to its result and its log.
@@ -219,8 +211,7 @@ impl Effects {
     /// Returns whether a payment makes it unsafe to repeat the failed attempt afresh.
     #[doc(hidden)]
     pub fn has_paid(&self) -> bool {
-        let pass = &self.lock().pass;
-        pass.setup.has_format_7 && pass.risk_of_emptying().is_some() || self.findings().has_paid
+        self.lock().pass.risk_of_emptying().is_some() || self.findings().has_paid
     }
 
     /// Returns the error for a pass that has been stopped before one of its earlier payments.

@@ -278,8 +278,8 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// Treats a lack of shared memory like a busy engine, for a guest that can safely run again. The released interface
-    /// of engines has no variant for it, only [`MEMORY_IN_USE`].
+    /// Treats a lack of shared memory like a busy engine, for a guest that can safely run again. It is reported as
+    /// [`MEMORY_IN_USE`].
     pub fn busy_if_memory_in_use(self) -> Failure {
         match self {
             Failure::Limit(why) if released_text::is_memory_in_use(&why) => Failure::Busy(why),

@@ -3,11 +3,11 @@
 use super::guard::RecordWrite;
 use super::{GuestHost, increment, whole};
 use crate::built_in::CACHE;
-use crate::effects::Stop;
+use crate::effects::{Stop, no_longer_valid};
 use crate::engine::StreamReply;
 use crate::gateway::{FOR_VISITOR, GuestCall, Invoker};
 use crate::http::HttpResponse;
-use crate::journal::entry::{Digest, Source, Write, digest};
+use crate::journal::entry::{Digest, RequestKey, Source, Write, digest};
 use crate::journal::pass::Begun;
 use crate::outdated;
 use crate::resources::gateway;
@@ -16,11 +16,11 @@ use crate::streams::Reply;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::ready;
-use sdk::{Format, Result, Time};
+use sdk::{Error, Result, Time};
 use serde::Deserialize;
-use wire::Kind;
 use wire::endpoint::property::Property;
 use wire::error::reasons::ID_REUSED;
+use wire::{Kind, Outcome};
 
 impl GuestHost<'_, '_> {
     /// Answers the call with which a script's runtime reports `retry: "afresh"`, before the handler begins.
@@ -88,8 +88,7 @@ impl GuestHost<'_, '_> {
         let mut call =
             GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.id_label())), ..call };
         let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
-        // Gate: the tag of visitors' request ids.
-        if is_for_visitor && self.cx.is_active(Format::V7) {
+        if is_for_visitor {
             call.request_id.insert_str(0, FOR_VISITOR);
         }
         let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
@@ -111,9 +110,7 @@ impl GuestHost<'_, '_> {
         Ok(Box::pin(async move {
             let _running = running;
             // Only its reply shows whether a write differs from that of an attempt without a journal.
-            if let Some(previous) =
-                previous.filter(|_| effects.has_journal() && effects.may_differ_from_older_attempt())
-            {
+            if let Some(previous) = previous.filter(|_| effects.may_differ_from_older_attempt()) {
                 let _ = previous.await;
             }
             let is_read = may_only_read && {
@@ -136,6 +133,12 @@ impl GuestHost<'_, '_> {
                         true => self.send(call).await,
                         false => self.write(call, &begun, records, frees, replayed_read, received).await,
                     };
+                    if let Err(error) = &reply
+                        && !is_read
+                        && self.hides_earlier_effect(&begun, request, error)
+                    {
+                        return effects.stop(Stop::Blocked(no_longer_valid(&begun.write, error))).await;
+                    }
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
                         observe(if is_read { Source::Read } else { Source::Write }, &reply);
                     }
@@ -153,6 +156,15 @@ impl GuestHost<'_, '_> {
             }
             reply
         }))
+    }
+
+    /// Returns whether a write is refused as not valid although an earlier release may have made it, for example by
+    /// ignoring an unknown field. The code must not get that error, because its `catch` could pay in another way.
+    fn hides_earlier_effect(&self, begun: &Begun, request: RequestKey, error: &Error) -> bool {
+        let state = self.effects.lock();
+        let was_sent = begun.is_repeated || self.effects.older.writes.contains(&begun.write.name());
+        let is_invalid = matches!(error.code, 400 | 404) && error.outcome == Outcome::NotRun;
+        state.has_unchecked_writes && was_sent && is_invalid && !state.pass.has_failed_before(request)
     }
 
     /// Returns the key of a `cache.Set`. Any other call of `cache` is noted as a read.

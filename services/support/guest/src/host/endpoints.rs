@@ -13,7 +13,7 @@ use wire::endpoint::property::Property;
 const NO_USER: Reason = Reason::forbidden("no_user");
 /// The runtime of scripts puts this before the name of the service in a call of `asUser`.
 const SERVICE_PREFIX: &str = "asUser:";
-/// This follows the guest's label in such a call, because the fields of [`GuestCall`] have been released.
+/// This follows the guest's label in such a call.
 const LABEL_SUFFIX: &str = " as user";
 
 impl GuestHost<'_, '_> {

@@ -1,7 +1,7 @@
 //! Keeps a retry from overwriting a record that somebody has edited since an earlier attempt read it.
 //!
 //! The write gets a *guard*, which is an `if_version` for each such record. The guard is journalled, because a request id
-//! must always be sent with the same body. Without the edition, the write is made as it is, with a warning.
+//! must always be sent with the same body.
 
 use super::GuestHost;
 use crate::effects::Stop;
@@ -55,23 +55,21 @@ impl GuestHost<'_, '_> {
     fn parse_in_retry(&self, call: &GuestCall) -> Option<(Value, Option<wire::Endpoint>)> {
         let gateway = {
             let pass = &self.effects.lock().pass;
-            let has_history = pass.setup.has_format_7 && pass.has_history;
-            pass.setup.gateway.clone().filter(|_| has_history)?
+            pass.setup.gateway.clone().filter(|_| pass.has_history)?
         };
         Some((exact::parse(&call.json).unwrap_or_default(), gateway.endpoint(&call.service, &call.endpoint)))
     }
 
-    /// Tells the pass what a read addresses.
+    /// Finds out what a read addresses.
     pub(super) fn note_read(&self, call: &GuestCall, key: RequestKey) -> Option<RecordRead> {
         let (request, endpoint) = self.parse_in_retry(call)?;
-        let (reach, records) = (Target::of_read(call, endpoint.as_ref(), &request), Target::of_records(call, &request));
-        self.effects.lock().pass.addressed.reads.insert(reach.clone());
+        let records = Target::of_records(call, &request);
         let (has_query, expands) = (is_set(&request["query"]), is_set(&request["expand"]));
         let hidden = self.effects.lock().pass.written_since(key);
         Some(RecordRead {
             hidden,
             is_of_records: records.is_some(),
-            asked: records.unwrap_or(reach),
+            asked: records.unwrap_or_else(|| Target::of_read(call, endpoint.as_ref(), &request)),
             has_query,
             expands,
         })
@@ -85,7 +83,7 @@ impl GuestHost<'_, '_> {
             change.before = Some(self.effects.findings().records.get(&change.target).fields.into());
         }
         let records: Vec<Target> = changes.iter().map(|change| change.target.clone()).collect();
-        self.effects.lock().pass.addressed.writes.insert(body, changes);
+        self.effects.lock().pass.addressed.insert(body, changes);
         (call.is_to_db() && !records.is_empty()).then(|| RecordWrite { call: call.clone(), request, records })
     }
 
@@ -105,8 +103,9 @@ impl GuestHost<'_, '_> {
     ) -> Result<StreamReply> {
         let Some(read) = read else { return reply };
         let mut records = read.records(&reply);
-        let guards_expanded = read.expands && self.effects.lock().pass.is_guarded();
-        if guards_expanded && let Ok(reply) = &reply {
+        if read.expands
+            && let Ok(reply) = &reply
+        {
             match Box::pin(self.expanded_records(call, &read.asked, reply)).await {
                 Ok(expanded) => records.extend(expanded),
                 Err(error) => self.interrupt(error).await,
@@ -185,11 +184,10 @@ impl GuestHost<'_, '_> {
         begun: &Begun,
         frees: bool,
     ) -> Result<StreamReply> {
-        let is_guarded = self.effects.lock().pass.is_guarded();
         let is_stale = write.records.iter().any(|record| self.is_stale(write, record));
         // Parallel writes to one record must each know the version that the one before has produced.
         let turns = self.counts().guarded_writes.clone();
-        let _turn = if is_stale && is_guarded { Some(turns.lock().await) } else { None };
+        let _turn = if is_stale { Some(turns.lock().await) } else { None };
         let stored = self.effects.lock().pass.entries.iter().find_map(|entry| match entry {
             Entry::Guard(guarded, versions) if *guarded == begun.write => Some(versions.clone()),
             _ => None,
@@ -198,12 +196,8 @@ impl GuestHost<'_, '_> {
             Some(guard) => guard,
             None if !is_stale || checks_versions(&write.request) || Mutant::NeverGuard.is_on() => vec![],
             // A journalled write may never have arrived, so it needs a guard too.
-            None if begun.is_repeated && (!is_guarded || Mutant::GuardOnlyNewWrites.is_on()) => vec![],
-            None if is_guarded => self.store_guard(write, begun, frees).await,
-            None => {
-                self.warn_of_edits(write).await;
-                vec![]
-            }
+            None if begun.is_repeated && Mutant::GuardOnlyNewWrites.is_on() => vec![],
+            None => self.store_guard(write, begun, frees).await,
         };
         let reply = match guard.is_empty() {
             true => self.send(call).await,
@@ -220,7 +214,7 @@ impl GuestHost<'_, '_> {
         match &reply {
             Ok(reply) => self.note_written(write, begun, reply),
             // Without the reply, the next guard would take this write for somebody else's.
-            Err(error) if is_stale && is_guarded && error.outcome == Outcome::Unknown && !error.is(&ID_REUSED) => {
+            Err(error) if is_stale && error.outcome == Outcome::Unknown && !error.is(&ID_REUSED) => {
                 return self.interrupt(error.clone()).await;
             }
             Err(_) => {}
@@ -307,20 +301,6 @@ impl GuestHost<'_, '_> {
             Ok(true) => guard,
             Ok(false) => self.effects.stop(Stop::Overtaken).await,
             Err(error) => self.interrupt(error).await,
-        }
-    }
-
-    async fn warn_of_edits(&self, write: &RecordWrite) {
-        if !write.records.iter().any(|record| write.overwrites(record)) {
-            return;
-        }
-        // The write does not depend on the warning.
-        let versions = self.check_records(write).await.unwrap_or_default();
-        for (record, _) in
-            write.records.iter().zip(versions).filter(|(it, found)| found.is_edited && write.overwrites(it))
-        {
-            let advice = "Use retry: \"afresh\", or edition 2027, which stops such a retry";
-            self.effects.warn(format!("{}, and the retry overwrites it. {advice}", has_changed(record)));
         }
     }
 }

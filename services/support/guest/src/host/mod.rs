@@ -12,7 +12,7 @@ use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
-use crate::gateway::{Context, GuestCall, Invoker, ignored_warning};
+use crate::gateway::{Context, GuestCall, Invoker};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source};
 use crate::journal::target::Target;
@@ -27,7 +27,8 @@ use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
-use sdk::{Bytes, Cx, Error, Fetch, Format, Result, Time};
+use sdk::screen::Release;
+use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -36,7 +37,6 @@ use wire::Outcome;
 
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;
-const WARNINGS_MAX: usize = 20;
 /// The runtime of scripts calls this name, which no service can have, if the script exports `retry = "afresh"`.
 pub const RETRY_AFRESH: &str = "commons:afresh";
 
@@ -69,8 +69,6 @@ pub struct Counts {
     pub unfinished: Vec<String>,
     /// Whether a write has failed with an unknown outcome, as it does when it reaches the deadline before the code.
     pub has_unknown_write: bool,
-    /// The lines for the log about ignored fields.
-    pub warnings: BTreeSet<String>,
     /// How many of the calls an earlier attempt had made. They do not count towards the limit.
     replayed: u32,
     /// When the first read of `db` that the journal has answered was really made.
@@ -204,14 +202,11 @@ impl GuestHost<'_, '_> {
         let (policy, is_for_job) = (self.effects.policy, self.context.invoker().0 == Invoker::Trigger);
         let sending = async {
             outdated::check(self.cx, &call, self.began).await?;
-            let endpoint = [call.service.as_str(), call.endpoint.as_str()].join(".");
             let calling = match self.user_of(&call) {
-                Some(user) => gateway(self.cx)?.call_for(user, self.settings.sender()?, call),
-                None => gateway(self.cx)?.call_as(self.settings.sender()?, call),
+                Some(user) => gateway(self.cx)?.call_for(user, call),
+                None => gateway(self.cx)?.call(call),
             };
-            let (reply, ignored) = calling.await;
-            self.warn_of_ignored(&endpoint, &ignored);
-            reply
+            calling.await
         };
         match sending.await {
             Err(error) if is_for_job && !policy.runs_once && sdk::is_account_blocked(&error) => {
@@ -222,15 +217,6 @@ impl GuestHost<'_, '_> {
             }
             Err(error) if error.is(&outdated::MIGRATING) => Err(self.counts().held.insert(error).clone()),
             reply => Ok(whole(HttpResponse::json(200, reply?))),
-        }
-    }
-
-    fn warn_of_ignored(&self, endpoint: &str, fields: &[String]) {
-        if let Some(warning) = ignored_warning(endpoint, fields) {
-            let warnings = &mut self.counts().warnings;
-            if warnings.len() < WARNINGS_MAX {
-                warnings.insert(warning);
-            }
         }
     }
 
@@ -259,6 +245,7 @@ impl GuestHost<'_, '_> {
             // An empty id still names the invoker.
             request_id: self.context.invoker().0.request_id(""),
             time: self.time_left(),
+            release: Release::parse(&self.settings.release).ok(),
         };
         if self.effects.only_reads() { read_only(call) } else { call }
     }
@@ -272,10 +259,7 @@ impl GuestHost<'_, '_> {
             Ok(reply) => {
                 let reply: Value = serde_json::from_str(&reply).unwrap_or_default();
                 let value = reply["value"].as_str().unwrap_or_default();
-                // Gate: secrets in journals.
-                if self.cx.is_active(Format::V7) {
-                    self.fetches.secrets().insert(name, value);
-                }
+                self.fetches.secrets().insert(name, value);
                 Ok((name.into(), value.into()))
             }
             Err(error) if matches!(error.code, 400 | 404) => {
@@ -357,10 +341,9 @@ impl GuestHost<'_, '_> {
                 self.count()?;
                 self.effects.lock().pass.add(Entry::Incomplete);
                 let (gateway, call) = (gateway(self.cx)?, self.requested_stream(&service, &endpoint, json)?);
-                self.warn_of_ignored(&format!("{}.{endpoint}", call.service), &gateway.ignored_fields(&call));
                 let opening = match self.user_of(&call) {
-                    Some(user) => gateway.stream_for(user, self.settings.sender()?, call),
-                    None => gateway.stream_as(self.settings.sender()?, call),
+                    Some(user) => gateway.stream_for(user, call),
+                    None => gateway.stream(call),
                 };
                 self.streams.open(stream, opening)?
             }

@@ -1,4 +1,4 @@
-//! Keeps a retry of edition 2027 from giving new code a record in the form that it had before a release.
+//! Keeps a retry from giving new code a record in the form that it had before a release.
 //!
 //! The journal names the code that has made its reads. If other code is about to get one whose table has since been
 //! migrated, or whose records lack the new name of a field, the pass is stopped and the code reads everything again.

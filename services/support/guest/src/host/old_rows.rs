@@ -20,7 +20,7 @@ pub struct ReplayedQuery {
 
 impl GuestHost<'_, '_> {
     pub(super) fn note_replayed_query(&self, call: &GuestCall, reply: &StreamReply) {
-        if call.is_to_db() && call.endpoint.eq_ignore_ascii_case("Sql") && self.effects.lock().pass.is_guarded() {
+        if call.is_to_db() && call.endpoint.eq_ignore_ascii_case("Sql") {
             let request: Value = serde_json::from_str(&call.json).unwrap_or_default();
             let database = text(&request["database"]).unwrap_or_default().replace('-', "_").to_ascii_lowercase();
             let query = ReplayedQuery { call: call.clone(), database, reply: json_of(reply) };

@@ -44,15 +44,14 @@ pub enum Entry {
     Wrote(Changed),
     /// A restore has undone some of a successful attempt's writes. It takes the place of the response.
     PartlyUndone,
-    /// The guest's label, from which the request ids of the writes are derived. This variant and the following ones
-    /// exist since format 7.
+    /// The guest's label, from which the request ids of the writes are derived.
     Label(String),
     /// Two digests of a fetch: one with the names of its secrets, and the one with their values that its reply has.
     Secrets { by_name: Digest, by_value: Digest },
     /// When the write with this [`Write::body`], which asks `db` for its records, was first sent.
     Returning(Digest, Time),
-    /// The edition under which the journal was begun, unless that was 2026.
-    Edition(i32),
+    /// Stored journals of format 7 can have this entry. It means nothing.
+    Reserved(i32),
     /// A retry has taken another path, on which the numbers of writes are used again.
     Branch,
     /// A later path has overwritten the record of this write. If the code makes it again, it is a new write.
@@ -69,7 +68,7 @@ pub enum Entry {
     Kept(Write),
     /// An attempt has failed, and a payment has kept its journal from being emptied.
     Halted,
-    /// The digest of the code whose observations follow. Journals of edition 2026 have none.
+    /// The digest of the code whose observations follow.
     Code(String),
     /// A worker may have got the call. Its writes are not in the journal.
     Delegated,
@@ -169,7 +168,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// The fingerprint that every request matches, which is shorter than a digest. It exists since format 7.
+    /// The fingerprint that every request matches, which is shorter than a digest.
     pub const ANY_REQUEST: &[u8] = b"any";
 
     pub fn admits(&self, retry: &Caller) -> bool {

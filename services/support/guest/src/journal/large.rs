@@ -12,7 +12,7 @@ use crate::http::{Header, HttpResponse};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use schemars::JsonSchema;
-use sdk::{Bytes, Cx, Format, Read, Result, Service, Time, Tx, View};
+use sdk::{Bytes, Cx, Read, Result, Service, Time, Tx, View};
 use serde::{Deserialize, Serialize};
 use service_support_memory::{Reservation, WorkMemory};
 use std::collections::BTreeMap;
@@ -75,7 +75,7 @@ struct Part {
     offset: usize,
 }
 
-requests! { since(Format::V7);
+requests! {
     /// Stores a part of a large reply for `seconds`.
     Command StoreReplyPart { part: Part, content: Bytes, seconds: u64 } -> (), frees false;
     /// Reads a part of a large reply, unless it has expired.
@@ -179,8 +179,7 @@ impl LargeReplies {
     pub fn refer_to(&self, body: &Bytes, entries: &[Entry]) -> Option<StreamReply> {
         let (node, bytes, used) = (self.cx.node_context(), body.0.len(), Reference::all_in(entries));
         let used_bytes: usize = used.iter().map(|body| body.bytes).sum();
-        // Gate: large replies in journals.
-        if !node.is_active(Format::V7) || used_bytes + bytes > BYTES_MAX {
+        if used_bytes + bytes > BYTES_MAX {
             return None;
         }
         self.waiting().retain(|body, _| used.contains(body));

@@ -40,8 +40,6 @@ pub enum Mutant {
     BranchPastPayment,
     /// A write counts as made although a later path has overwritten its record.
     NeverSupersede,
-    /// A write may be skipped although the code reads what it has changed.
-    SkipReadWrite,
     /// A read is replayed although a later path has written the record before it.
     ReplayOverwrittenRead,
     /// A failed request is repeated although the code has released its lock since.
@@ -62,8 +60,6 @@ pub enum Mutant {
     ForgetGuard,
     /// The version of the code's own increment hides somebody else's edit.
     HideEdit,
-    /// A journal takes the edition of the code that retries it.
-    ForgetEdition,
     /// A journal is emptied whatever payments it has.
     EmptyAfterPayment,
     /// Only a payment after a failed request is taken for a refund.

@@ -15,7 +15,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join};
 use schemars::JsonSchema;
 use sdk::retain::{Retained, unless_refused};
-use sdk::{Bytes, Cx, Format, Read, Result, Service, Tx, View, hex};
+use sdk::{Bytes, Cx, Read, Result, Service, Tx, View, hex};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ struct Change {
     batch: Bytes,
 }
 
-requests! { since(Format::V6);
+requests! {
     /// Reads the journal, and what attempts have stored before format 6.
     Query ReadJournal { is_visitor: bool } -> Stored, frees false;
     /// Changes the journal and returns its new revision, unless another attempt has changed it first.
@@ -101,10 +101,6 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
         .command(|tx: &mut Tx, req: UndoWrites<S>| {
             undo_writes(tx, req.is_visitor, Restore { part: req.part, is_in_use: req.is_in_use }, req.keeps_writes)
         })
-}
-
-pub fn exists(view: &View) -> Result<bool> {
-    Ok(view.get_at(&JOURNAL, &0)?.is_some() || view.get_at(&VISITOR_JOURNAL, &0)?.is_some())
 }
 
 fn read(view: &impl Read, is_visitor: bool) -> Result<Stored> {

@@ -49,14 +49,9 @@ impl Target {
         (call.is_to_db() && reads_records).then(|| Target::record(call, request, request))
     }
 
-    /// Returns everything on which the reply to a read may depend.
+    /// Returns what a read addresses that returns no records.
     pub fn of_read(call: &GuestCall, endpoint: Option<&Endpoint>, request: &Value) -> Target {
-        if !call.is_to_db() {
-            return Target::entity(call, endpoint, request);
-        }
-        let may_follow_references = ["query", "expand", "orderBy"].iter().any(|field| is_set(&request[field]));
-        let target = Target::of_records(call, request).filter(|it| !(may_follow_references && it.place.contains('/')));
-        target.unwrap_or_else(|| Target::entity(call, None, request))
+        Target::entity(call, endpoint.filter(|_| !call.is_to_db()), request)
     }
 
     pub fn overlaps(&self, other: &Target) -> bool {

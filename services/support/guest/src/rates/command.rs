@@ -3,7 +3,7 @@
 use super::counts::{COUNTS, Usage, spend, undo};
 use super::syntax::Limit;
 use sdk::prelude::*;
-use sdk::{Format, Key, Request};
+use sdk::{Key, Request};
 use std::marker::PhantomData;
 use std::time::Duration;
 use wire::Outcome;
@@ -36,7 +36,6 @@ impl<S: LimitedService> Request for CountUsage<S> {
     const SENSITIVE: bool = true;
     // Work that only reads or deletes must remain possible on a full disk.
     const FREES: bool = true;
-    const SINCE: Format = Format::V7;
 
     fn key(&self) -> Key {
         Key::Entity(format!("~limits:{}", self.usage.subject))

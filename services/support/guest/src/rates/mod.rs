@@ -6,7 +6,7 @@
 //!
 //! | To | Use |
 //! |---|---|
-//! | Validate limits before storing them | [`check`] and [`check_format`] |
+//! | Validate limits before storing them | [`check`] |
 //! | Count in a command, together with the work itself | [`spend`], after registering [`COUNTS`] |
 //! | Count in a handler, before the work | [`count`], after [`declare`] |
 
@@ -17,15 +17,3 @@ mod syntax;
 pub use command::{LimitedService, count, declare};
 pub use counts::{COUNTS, Client, LIMIT_REACHED, Usage, network, spend};
 pub use syntax::{LIMITS, check};
-
-use sdk::{Format, Result};
-use wire::error::reasons::UPGRADE_PENDING;
-
-/// Fails while some node would not enforce limits.
-pub fn check_format(is_active: impl Fn(Format) -> bool) -> Result<()> {
-    // Gate: rate limits.
-    if is_active(Format::V7) {
-        return Ok(());
-    }
-    Err(UPGRADE_PENDING.refuse("rate limits can be used once every node has been upgraded"))
-}

@@ -52,7 +52,7 @@ impl Pass {
                 (_, Some(write)) => renew(write.short_id(&caller.id, label), write.renewals + 1),
                 (Entry::Renewed(short_id, count), _) => renew(short_id.clone(), *count),
                 (Entry::Guard(write, _), _) if keeps_id(write) => entries.push(entry.clone()),
-                (Entry::Caller(_) | Entry::Label(_) | Entry::Edition(_), _) => entries.push(entry.clone()),
+                (Entry::Caller(_) | Entry::Label(_), _) => entries.push(entry.clone()),
                 _ => {}
             }
         }

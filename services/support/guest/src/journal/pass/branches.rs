@@ -8,19 +8,15 @@ use super::{Mode, Pass};
 use crate::journal::entry::{Digest, Entry, RequestKey, Write};
 use crate::journal::mutants::Mutant;
 use crate::journal::target::{Change, Effect, Target};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-/// What the calls of a retry have addressed. It is not stored, because each retry begins by repeating those calls.
-#[derive(Default)]
-pub struct Addressed {
-    /// The changes of each write, by [`Write::body`].
-    pub writes: BTreeMap<Digest, Vec<Change>>,
-    pub reads: BTreeSet<Target>,
-}
+/// The changes of each write of a retry, by [`Write::body`]. They are not stored, because each retry begins by
+/// repeating those writes.
+pub type Addressed = BTreeMap<Digest, Vec<Change>>;
 
 impl Pass {
     fn changes_of(&self, write: &Write) -> &[Change] {
-        self.addressed.writes.get(&write.body).map_or(&[], Vec::as_slice)
+        self.addressed.get(&write.body).map_or(&[], Vec::as_slice)
     }
 
     pub(super) fn has_branch(&self) -> bool {
@@ -37,14 +33,13 @@ impl Pass {
         let has_other_cause = match self.mode {
             Mode::Replay => self.may_have_timed_out || self.has_branch(),
             Mode::RepeatFailures | Mode::RepeatTimeouts => true,
-            Mode::Reread | Mode::Fresh => self.skips_unread_writes,
+            Mode::Reread | Mode::Fresh => false,
         };
         // A payment on the other path may be a refund, which must not stay unnoticed beside a delivery.
         let leaves_payment = self.skipped().any(|old| self.may_pay(old)) && !Mutant::BranchPastPayment.is_on();
         let changes = self.changes_of(write);
         let is_safe = !changes.is_empty() && changes.iter().all(|change| self.is_no_copy(write, change));
-        self.setup.has_format_7
-            && write.key.is_empty()
+        write.key.is_empty()
             && has_other_cause
             && !leaves_payment
             && (is_safe || Mutant::BranchAnyWrite.is_on())
@@ -70,20 +65,10 @@ impl Pass {
         changes.iter().all(|change| change.effect != Effect::Adds) && changes.iter().any(|it| it.target == *target)
     }
 
-    /// Returns whether the pass may leave out a journalled write, as code does that notes that it is waiting and throws.
-    /// Code that can read the write may take it as proof that its work is done.
-    pub(super) fn may_skip(&self, write: &Write) -> bool {
-        let is_read = |change: &Change| self.addressed.reads.iter().any(|read| read.overlaps(&change.target));
-        let changes = self.changes_of(write);
-        self.skips_unread_writes
-            && !changes.is_empty()
-            && (!changes.iter().any(is_read) || Mutant::SkipReadWrite.is_on())
-    }
-
     /// Returns what this pass has written, but the stored reply to `read` is too old to show. A new reply would be wrong
     /// too, because it would show the writes of the other path.
     pub fn written_since(&self, read: RequestKey) -> Vec<Target> {
-        if !self.has_reply(read) || !self.has_branch() && !self.is_guarded() || Mutant::ReplayOverwrittenRead.is_on() {
+        if !self.has_reply(read) || Mutant::ReplayOverwrittenRead.is_on() {
             return vec![];
         }
         let later =
@@ -92,8 +77,8 @@ impl Pass {
         begun.flat_map(|write| self.changes_of(write)).map(|change| change.target.clone()).collect()
     }
 
-    /// Returns whether a new reply may be why the pass has failed, so that its stored failures must stand. Under the
-    /// edition, they stand only if the code has done more about them than overwrite records, which may be a fallback.
+    /// Returns whether a new reply may be why the pass has failed, so that its stored failures must stand. They
+    /// stand only if the code has done more about them than overwrite records, which may be a fallback.
     pub(super) fn may_fail_on_read(&self) -> bool {
         let is_failure = |entry: &&Entry| {
             entry.reply().and_then(|reply| self.replies.get(&reply.request)).is_some_and(|reply| reply.has_failed())
@@ -107,20 +92,20 @@ impl Pass {
             _ => false,
         };
         let mut later = self.entries.iter().skip_while(|entry| !is_failure(entry));
-        let may_repeat = self.has_replayed_failure && self.is_guarded() && !self.has_accepted_fetch;
+        let may_repeat = self.has_replayed_failure && !self.has_accepted_fetch;
         self.has_new_read && (!may_repeat || later.any(may_be_fallback))
     }
 
-    /// Returns whether the code has got a stored failure that the edition's rules do not repeat.
+    /// Returns whether the code has got a stored failure whose request is not made again.
     pub fn keeps_failure(&self) -> bool {
-        self.has_replayed_final_failure || self.has_replayed_failure && self.is_guarded() && self.may_fail_on_read()
+        self.has_replayed_final_failure || self.has_replayed_failure && self.may_fail_on_read()
     }
 
     /// Returns a write with which the code has answered a failure by taking back an earlier one, as in releasing a lock.
     /// A pass that repeated the failed request would wrongly take the earlier write to be in effect.
     pub fn release_after_failure(&self) -> Option<&Write> {
         let would_repeat = self.has_replayed_failure && !self.has_new_failure && !self.may_fail_on_read();
-        if !would_repeat || !self.is_guarded() || self.setup.is_afresh || Mutant::IgnoreRelease.is_on() {
+        if !would_repeat || self.setup.is_afresh || Mutant::IgnoreRelease.is_on() {
             return None;
         }
         let (mut changes, mut before_failure): (Vec<&Change>, _) = (vec![], 0);
@@ -144,7 +129,7 @@ impl Pass {
 
     /// Returns a write of another path whose value a field still has, although this pass takes the field to be its own.
     pub fn leftover(&self) -> Option<&Write> {
-        if !self.has_history || !self.is_guarded() || Mutant::IgnoreLeftover.is_on() {
+        if !self.has_history || Mutant::IgnoreLeftover.is_on() {
             return None;
         }
         let mut last_writes = BTreeMap::new();
@@ -164,12 +149,6 @@ impl Pass {
     pub(super) fn branch(&mut self, write: &mut Write) {
         if !self.has_branch() {
             self.entries.push(Entry::Branch);
-        }
-        if self.skips_unread_writes {
-            // This pass replaces the journal, which must still know the writes that it has left out.
-            let skipped = self.skipped().cloned().map(Entry::Write);
-            let unlisted: Vec<Entry> = skipped.filter(|entry| !self.entries.contains(entry)).collect();
-            self.entries.extend(unlisted);
         }
         // If the code goes on to repeat an earlier write to the same record, as in a `finally`, that must come last.
         let is_superseded = |old: &&Write| {

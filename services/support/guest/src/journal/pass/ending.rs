@@ -38,11 +38,6 @@ impl Pass {
         })
     }
 
-    /// Returns the short ids of the refused writes that can safely get a new request id.
-    pub fn renewable(&self) -> Vec<String> {
-        self.last_refusals().filter(|refused| refused.is_stored).map(|refused| refused.short_id.clone()).collect()
-    }
-
     /// Ends a pass whose response is not stored. It drops what follows the last write that may have taken effect, and
     /// makes the rest due. With `renews`, the last refused writes get new request ids.
     pub fn end(&mut self, renews: bool) {

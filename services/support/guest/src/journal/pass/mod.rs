@@ -14,7 +14,6 @@ pub use payments::Progress;
 
 use super::entry::{Digest, Entry, Observed, RequestKey, Source, Write};
 use super::mutants::Mutant;
-use crate::edition::Rules;
 use crate::engine::Replay;
 use crate::gateway::Gateway;
 use crate::outdated::is_held;
@@ -105,8 +104,6 @@ impl Rejection {
 pub struct Setup {
     /// It is asked only for the properties of endpoints.
     pub gateway: Option<Arc<dyn Gateway>>,
-    /// Whether the entries of format 7 may be written.
-    pub has_format_7: bool,
     /// Whether the code has `retry: "afresh"`.
     pub is_afresh: bool,
 }
@@ -163,8 +160,6 @@ pub struct Pass {
     pub addressed: Addressed,
     /// The writes that this pass of a retry has begun.
     begun: BTreeSet<Write>,
-    /// Whether the pass may leave out the writes that the code cannot read.
-    skips_unread_writes: bool,
     paid: Paid,
     /// The payment before which the pass has tried to do something new.
     bypassed: Option<Write>,
@@ -220,11 +215,7 @@ impl Pass {
         }
         if !self.replies.is_empty() {
             // A server that is down, or a refused debit, is no reason to charge a card again.
-            let reread = self.again(Mode::Reread, is_explained && !self.has_refused_fetch);
-            // Release 0.1.2 finished code that writes and throws until something is ready. The edition has `afresh`.
-            let is_stuck = !is_explained && !had_failure && !self.has_new_read && !self.is_strict;
-            passes
-                .push(Pass { skips_unread_writes: is_stuck && reread.allows_markers && !self.is_guarded(), ..reread });
+            passes.push(self.again(Mode::Reread, is_explained && !self.has_refused_fetch));
         }
         // With new random values, a fetch would also have a new idempotency key.
         passes.extend(self.had_tape.then(|| self.again(Mode::Fresh, !self.has_denied_fetch)));
@@ -244,9 +235,7 @@ impl Pass {
             next.fetched.retain(|_, reply| avoids_unsafe_fetches && reply.source == Source::UnsafeFetch);
             next.entries.retain(|entry| match entry {
                 Entry::Tape(_) => mode == Mode::Reread,
-                Entry::Returning(..) | Entry::Edition(_) | Entry::Guard(..) | Entry::Emptied(_) | Entry::Kept(_) => {
-                    true
-                }
+                Entry::Returning(..) | Entry::Guard(..) | Entry::Emptied(_) | Entry::Kept(_) => true,
                 Entry::Branch | Entry::Superseded(_) => true,
                 _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited | Entry::Secrets { .. }),
             });
@@ -303,7 +292,7 @@ impl Pass {
 
     /// Returns the first journalled write that a strict pass has yet to repeat.
     pub fn missing(&self) -> Option<&Write> {
-        self.skipped().find(|write| !self.may_skip(write)).filter(|_| self.is_strict && !Mutant::SkipWrites.is_on())
+        self.skipped().next().filter(|_| self.is_strict && !Mutant::SkipWrites.is_on())
     }
 
     /// Returns the journalled writes that matter, and that this pass has not repeated.
@@ -359,6 +348,11 @@ impl Pass {
         self.replies.contains_key(&request)
     }
 
+    /// Returns whether the journal shows that a request has failed.
+    pub fn has_failed_before(&self, request: RequestKey) -> bool {
+        self.replies.get(&request).is_some_and(Observed::has_failed)
+    }
+
     /// Returns whether a migration kept an earlier attempt from making this write.
     pub fn was_held(&self, request: RequestKey) -> bool {
         matches!(self.replies.get(&request).and_then(|reply| reply.pieces.last()), Some(Err(error)) if is_held(error))
@@ -377,34 +371,17 @@ impl Pass {
         })
     }
 
-    /// Adds the guest's label unless the journal has it, and the edition if the journal is new.
-    pub fn enter_format_7(&mut self, label: &str, edition: i32) {
-        let is_new = self.entries.iter().all(|entry| matches!(entry, Entry::Caller(_) | Entry::Inherited));
-        if edition != 0 && (is_new && !self.has_history || Mutant::ForgetEdition.is_on()) {
-            self.entries.push(Entry::Edition(edition));
-        }
+    /// Adds the guest's label unless the journal has it.
+    pub fn note_label(&mut self, label: &str) {
         if self.entries.iter().all(|entry| entry.label() != Some(label)) {
             self.entries.push(Entry::Label(label.into()));
         }
-        self.setup.has_format_7 = true;
     }
 
     /// Gives the first pass of an attempt its gateway, which tells it what the journal's payments are.
     pub fn set_gateway(&mut self, gateway: Option<Arc<dyn Gateway>>) {
         self.setup.gateway = gateway;
         self.paid = self.binding_payments();
-    }
-
-    pub fn set_afresh(&mut self) {
-        self.setup.is_afresh = true;
-        if self.mode == Mode::Replay {
-            self.paid = self.binding_payments();
-        }
-    }
-
-    /// Returns whether the journal's edition protects payments and later edits from a retry.
-    pub fn is_guarded(&self) -> bool {
-        self.entries.iter().any(|entry| matches!(entry, Entry::Edition(year) if Rules::of(*year).guards_retries))
     }
 
     /// Adds entries that must be stored before the next write is sent.

@@ -40,13 +40,9 @@ impl Pass {
         endpoint.is_some_and(|endpoint| target::may_pay(&endpoint))
     }
 
-    pub fn protects_payments(&self) -> bool {
-        (self.is_guarded() || self.setup.is_afresh) && !Mutant::IgnorePayments.is_on()
-    }
-
     /// Returns what the next pass over these entries is bound to.
     pub(super) fn binding_payments(&self) -> Paid {
-        if self.protects_payments() { self.find_payments() } else { Paid::default() }
+        if Mutant::IgnorePayments.is_on() { Paid::default() } else { self.find_payments() }
     }
 
     pub(super) fn find_payments(&self) -> Paid {
@@ -145,7 +141,7 @@ impl Pass {
 
     /// Adds a write to the entries. A payment is preceded by the fetches whose replies the journal does not have.
     pub(super) fn push_write(&mut self, write: &Write) {
-        if !self.open_fetches.is_empty() && self.protects_payments() && self.may_pay(write) {
+        if !self.open_fetches.is_empty() && self.may_pay(write) {
             for (request, progress) in &self.open_fetches {
                 let is_given_up = *progress == Progress::GivenUp;
                 let entry = Entry::Unanswered { request: *request, is_given_up };

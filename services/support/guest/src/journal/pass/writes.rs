@@ -17,8 +17,7 @@ impl Pass {
         let is_repeated = found.is_some();
         if let Some((old, is_repeated)) = found {
             (write, *is_repeated) = (old.clone(), true);
-            let is_listed = self.skips_unread_writes && self.entries.iter().any(|entry| entry.write() == Some(&write));
-            if self.mode.replaces_journal() && !is_listed {
+            if self.mode.replaces_journal() {
                 self.push_write(&write);
             }
         } else {
@@ -26,8 +25,7 @@ impl Pass {
             if !self.admits_new_effect() {
                 return Err(Conflict::TooEarly);
             }
-            let skips_write = self.skipped().any(|old| self.may_skip(old));
-            if self.has_branch() || skips_write || self.is_taken(&write) && self.may_branch(&write) {
+            if self.has_branch() || self.is_taken(&write) && self.may_branch(&write) {
                 self.branch(&mut write);
             }
             let is_skipped = |old: &&Write| self.is_marker(old) && !self.optional.contains(old);

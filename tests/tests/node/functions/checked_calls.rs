@@ -1,4 +1,4 @@
-//! Tests what the editions of databases, pages and code mean for their calls.
+//! Tests how the calls of pages and code are checked: their fields, their tables and their release.
 
 use super::{TIMEOUT, node};
 use anyhow::Result;
@@ -12,8 +12,8 @@ async fn must(http: &Http, path: &str, request: Value) -> Result<Value> {
     http.call(&format!("/v1/{path}"), &request).await?.done()
 }
 
-async fn create_database(http: &Http, database: &str, edition: i32) -> Result<()> {
-    must(http, "db/SetSchema", json!({"database": database, "edition": edition, "tables": {"t": {}, "u": {}}})).await?;
+async fn create_database(http: &Http, database: &str) -> Result<()> {
+    must(http, "db/SetSchema", json!({"database": database, "tables": {"t": {}, "u": {}}})).await?;
     must(http, "db/Create", json!({"table": format!("{database}/t"), "id": "a", "record": {"n": 1}})).await.map(drop)
 }
 
@@ -22,84 +22,69 @@ async fn admit(http: &Http, release: &str) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn the_edition_of_a_database_governs_every_json_caller() -> Result<()> {
+async fn a_request_to_a_database_means_the_same_for_every_json_caller() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--mcp=db").start().await?;
     let (http, rpc) = (node.caller(), node.client().await?);
-    create_database(&http, "old", 2026).await?;
-    create_database(&http, "new", 2027).await?;
+    create_database(&http, "new").await?;
     http.deploy("relay", RELAY, json!({})).await?;
-    for (endpoint, mut request, field, reason) in [
-        ("Read", json!({"id": ""}), "id", "bad_id"),
-        ("Read", json!({"id": null}), "id", "bad_id"),
-        ("Count", json!({"colour": 1}), "colour", "unknown_field"),
-        ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "if_version", "bad_field"),
-        ("Create", json!({"record": {"n": 1}, "returning": {}}), "returning", "bad_body"),
+    for (endpoint, mut request, reason) in [
+        ("Read", json!({"id": ""}), "bad_id"),
+        ("Read", json!({"id": null}), "bad_id"),
+        ("Count", json!({"colour": 1}), "unknown_field"),
+        ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "bad_field"),
+        ("Create", json!({"record": {"n": 1}, "returning": {}}), "bad_body"),
     ] {
-        for table in ["old/t", "new/t"] {
-            request["table"] = table.into();
-            let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
-            let tool = json!({"name": format!("db_{endpoint}"), "arguments": request});
-            let tool = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool});
-            let command = cli::call(&node, ["db", endpoint, &request.to_string(), "-o", "json"])?;
-            for answer in [
-                reply.text(),
-                format!("{:?}", rpc.call_json("db", endpoint, &request).await),
-                http.call("/mcp", &tool).await?.text(),
-                http.invoke("relay", json!({"call": ["db", endpoint, request]})).await?.to_string(),
-                format!("{}{}", command.out, command.err),
-            ] {
-                assert_eq!(answer.contains(reason), table == "new/t", "{request}: {answer}");
-            }
-            if table == "old/t" {
-                assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, Some(field)));
-                assert!(command.code == Some(0) && command.err.contains(field), "{}", command.err);
-            }
+        request["table"] = "new/t".into();
+        let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
+        let tool = json!({"name": format!("db_{endpoint}"), "arguments": request});
+        let tool = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool});
+        let command = cli::call(&node, ["db", endpoint, &request.to_string(), "-o", "json"])?;
+        for (at, answer) in [
+            reply.text(),
+            format!("{:?}", rpc.call_json("db", endpoint, &request).await),
+            http.call("/mcp", &tool).await?.text(),
+            http.invoke("relay", json!({"call": ["db", endpoint, request]})).await?.to_string(),
+            format!("{}{}", command.out, command.err),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            assert!(answer.contains(reason), "{request} from caller {at}: {answer}");
         }
     }
-    let page = must(&http, "db/Read", json!({"table": "old/t", "id": ""})).await?;
-    assert_eq!(page["warnings"], json!(["id: it is null or empty, so the call runs without it"]));
     assert_eq!(http.get("/v1/db/Read?table=new/t&id=").await?.json()?["reason"], "bad_id");
     for (endpoint, request) in
         [("Create", json!({"table": "", "record": {"n": 1}})), ("Truncate", json!({"table": null}))]
     {
         let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
-        assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, Some("table")));
+        assert_eq!(reply.code, 400, "{}", reply.text());
     }
     // A condition that is given as a flag is never dropped.
-    let delete = |table| cli::call(&node, ["db", "Delete", "--table", table, "--id", "a", "--where", "n == 1"]);
-    assert!(delete("old/t")?.err.contains("need a database of edition 2027"));
-    assert_eq!(delete("new/t")?.code, Some(0));
+    let delete = |condition| cli::call(&node, ["db", "Delete", "--table", "new/t", "--id", "a", "--where", condition]);
+    assert_eq!([delete("n == 2")?.code, delete("n == 1")?.code], [Some(1), Some(0)]);
 
     let owner = http.new_account("acme").await?;
     let weak = http.new_token("acme", &["db"]).await?;
-    for (caller, edition, topic, code) in [
-        (&weak, 2026, "a", 200),
-        (&weak, 2027, "b", 403),
-        (&weak, 2027, "a", 200),
-        (&weak, 0, "b", 403),
-        (&owner, 0, "b", 200),
-    ] {
-        let schema = json!({"database": "shop", "edition": edition, "tables": {"t": {"topic": topic}}});
+    for (caller, topic, code) in [(&weak, "a", 403), (&owner, "a", 200), (&weak, "a", 200), (&weak, "b", 403)] {
+        let schema = json!({"database": "shop", "tables": {"t": {"topic": topic}}});
         assert_eq!(caller.call("/v1/db/SetSchema", &schema).await?.code, code, "{schema}");
     }
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> Result<()> {
+async fn pages_and_code_carry_their_release() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    create_database(&http, "new", 2027).await?;
+    create_database(&http, "new").await?;
     admit(&http, "shop/2").await?;
     admit(&http, "other/9").await?;
-    http.deploy("lenient", RELAY, json!({})).await?;
-    http.deploy("strict", RELAY, json!({"edition": 2027, "release": "shop/1"})).await?;
+    http.deploy("unreleased", RELAY, json!({})).await?;
+    http.deploy("relay", RELAY, json!({"release": "shop/1"})).await?;
     let write = json!({"table": "New/T", "record": {"n": 3}});
-    let headers = [("Commons-Edition", "2027"), ("Commons-Release", "shop%2F1")];
+    let headers = [("Commons-Release", "shop%2F1")];
     for (service, endpoint, request, reason) in [
         ("cache", "Set", json!({"key": "k", "value": "v", "colour": 1}), Some("unknown_field")),
-        ("db", "Create", json!({"table": "t", "record": {"n": 1}}), Some("bad_table")),
-        ("db", "Count", json!({}), Some("bad_table")),
         ("db", "Create", write.clone(), Some("outdated_release")),
         ("db", "Create", json!({"table": "new/t", "record": {"n": 3}, "returning": true}), Some("outdated_release")),
         ("db", "Transact", json!({"database": "new", "writes": [write]}), Some("outdated_release")),
@@ -110,8 +95,9 @@ async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> R
         let page =
             http.send("POST", &format!("/v1/{service}/{endpoint}"), &headers, request.to_string().as_bytes()).await?;
         assert_eq!(page.json()?["reason"].as_str(), reason, "{call}");
-        assert_eq!(http.invoke("strict", call.clone()).await?["reason"].as_str(), reason, "{call}");
-        assert_eq!(http.invoke("lenient", call.clone()).await?["reason"].as_str(), None, "{call}");
+        assert_eq!(http.invoke("relay", call.clone()).await?["reason"].as_str(), reason, "{call}");
+        let without_release = reason.filter(|reason| *reason != "outdated_release");
+        assert_eq!(http.invoke("unreleased", call.clone()).await?["reason"].as_str(), without_release, "{call}");
     }
 
     let source = "export class Writer {
@@ -119,14 +105,30 @@ async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> R
         write() { this.call('db', 'Create', { table: 'new/t', record: { n: 3 } }, { reply: 'ended' }); }
         ended({ error }) { this.state.reason = error?.reason ?? 'none'; }
         reason() { return this.state.reason; } }";
-    must(&http, "actor/Deploy", json!({"source": source, "edition": 2027, "release": "shop/1"})).await?;
+    must(&http, "actor/Deploy", json!({"source": source, "release": "shop/1"})).await?;
     let actor = |method: &str| must(&http, "actor/Call", json!({"class": "Writer", "key": "a", "method": method}));
     actor("write").await?;
     let reason = async || Ok(actor("reason").await?["result"].as_str().map(String::from));
     assert_eq!(wait::until("the actor's call", TIMEOUT, reason).await?, "outdated_release");
 
     admit(&http, "shop/1").await?;
-    assert!(http.invoke("strict", json!({"call": ["db", "Create", write]})).await?["id"].is_string());
+    assert!(http.invoke("relay", json!({"call": ["db", "Create", write]})).await?["id"].is_string());
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn code_uses_a_standalone_table_that_exists_and_creates_none() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("relay", RELAY, json!({})).await?;
+    for request in [json!({"table": "t", "record": {"n": 1}}), json!({"record": {"n": 1}})] {
+        let call = json!({"call": ["db", "Create", request]});
+        assert_eq!(http.invoke("relay", call.clone()).await?["reason"], "bad_table", "{call}");
+    }
+    assert_eq!(must(&http, "db/ListTables", json!({})).await?["tables"], json!([]));
+    must(&http, "db/Create", json!({"table": "t", "record": {"n": 1}})).await?;
+    http.invoke("relay", json!({"call": ["db", "Create", {"table": "t", "record": {"n": 2}}]})).await?;
+    assert_eq!(http.invoke("relay", json!({"call": ["db", "Count", {"table": "t"}]})).await?["count"], 2);
     node.check_no_panic()
 }
 
@@ -134,14 +136,14 @@ async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> R
 async fn a_pinned_run_of_an_older_release_fails_and_continues_after_its_upgrade() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    create_database(&http, "new", 2027).await?;
+    create_database(&http, "new").await?;
     let source = "export const price = workflow(async (flow) => {
         await flow.waitFor('go');
         const save = () => commons.db.update({ table: 'new/t', id: 'a', record: { n: PRICE } });
         await flow.step('save', save, { retries: 1 });
-    }, { pinned: true })";
+    })";
     let deploy = |price: &str, release: &str| {
-        let request = json!({"source": source.replace("PRICE", price), "edition": 2027, "release": release});
+        let request = json!({"source": source.replace("PRICE", price), "release": release});
         must(&http, "workflow/Deploy", request)
     };
     let run = json!({"name": "price", "id": "a"});
@@ -162,26 +164,24 @@ async fn a_pinned_run_of_an_older_release_fails_and_continues_after_its_upgrade(
 }
 
 #[tokio::test]
-async fn an_undefined_id_reaches_the_default_wallet_only_without_the_edition() -> Result<()> {
+async fn an_undefined_id_does_not_reach_the_default_wallet() -> Result<()> {
     const SOURCE: &str = "export default async () => {
         const { reason } = await commons.wallet.credit({ id: undefined, amount: 1, reference: 'r' }).catch(e => e);
         return { reason: reason ?? null, variables: Object.keys(process.env) };
     }";
     let node = node().await?;
     let http = node.caller();
-    for (name, edition, reason) in [("new", 2027, Some("bad_field")), ("old", 2026, None)] {
-        http.deploy(name, SOURCE, json!({"edition": edition})).await?;
-        assert_eq!(http.invoke(name, json!({})).await?, json!({"reason": reason, "variables": []}));
-    }
-    assert_eq!(must(&http, "wallet/Balance", json!({})).await?["balance"], "1");
+    http.deploy("credit", SOURCE, json!({})).await?;
+    assert_eq!(http.invoke("credit", json!({})).await?, json!({"reason": "bad_field", "variables": []}));
+    assert_eq!(must(&http, "wallet/Balance", json!({})).await?["balance"], "0");
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refused() -> Result<()> {
+async fn an_empty_value_that_widens_a_call_is_refused() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    http.deploy("strict", RELAY, json!({"edition": 2027})).await?;
+    http.deploy("relay", RELAY, json!({})).await?;
     for (service, endpoint, request, field) in [
         ("file", "Delete", json!({"project": "p", "path": ""}), Some("path")),
         ("file", "Delete", json!({"project": "p"}), Some("path")),
@@ -192,11 +192,11 @@ async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refu
     ] {
         let (path, call) = (format!("/v1/{service}/{endpoint}"), json!({"call": [service, endpoint, request]}));
         let reason = field.map(|_| "bad_field");
+        // Stored pages send this header.
         let page = http.send("POST", &path, &[("Commons-Edition", "2027")], request.to_string().as_bytes()).await?;
         assert_eq!(page.json()?["reason"].as_str(), reason, "{call}");
-        assert_eq!(http.invoke("strict", call.clone()).await?["reason"].as_str(), reason, "{call}");
-        let lenient = http.call(&path, &request).await?;
-        assert_eq!((lenient.code, lenient.header("commons-ignored-fields")), (200, field), "{call}");
+        assert_eq!(http.invoke("relay", call.clone()).await?["reason"].as_str(), reason, "{call}");
+        assert_eq!(http.call(&path, &request).await?.json()?["reason"].as_str(), reason, "{call}");
     }
     node.check_no_panic()
 }
@@ -204,7 +204,7 @@ async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refu
 /// Returns a page that may create records in `new/t`.
 async fn open_page(http: &Http) -> Result<Http> {
     let tables = json!({"t": {"rules": {"read": "true", "create": "true"}}});
-    must(http, "db/SetSchema", json!({"database": "new", "edition": 2027, "tables": tables})).await?;
+    must(http, "db/SetSchema", json!({"database": "new", "tables": tables})).await?;
     let created = http.call_account("CreatePublishableToken", json!({"account": "local", "scopes": ["db"]})).await?;
     Ok(Http::new(http.at, created["secret"].as_str().map(String::from)))
 }
@@ -215,7 +215,7 @@ async fn a_write_that_succeeded_before_a_conversion_keeps_its_reply() -> Result<
     let http = node.caller();
     let page = open_page(&http).await?;
     let create = async |caller: &Http, id: &str| {
-        let headers = [("Commons-Edition", "2027"), ("Commons-Release", "shop%2F1"), ("Idempotency-Key", id)];
+        let headers = [("Commons-Release", "shop%2F1"), ("Idempotency-Key", id)];
         caller.send("POST", "/v1/db/Create", &headers, br#"{"table":"new/t","record":{"n":1}}"#).await
     };
     let (of_owner, of_page) = (create(&http, "owner").await?.done()?, create(&page, "page").await?.done()?);
@@ -230,7 +230,7 @@ async fn a_write_that_succeeded_before_a_conversion_keeps_its_reply() -> Result<
 }
 
 #[tokio::test]
-async fn a_call_that_looks_up_an_edition_counts_once_against_the_rate_limit() -> Result<()> {
+async fn a_refused_call_and_one_with_returning_count_once_against_the_rate_limit() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
     let http = node.caller();
     let page = open_page(&http).await?;
@@ -244,27 +244,10 @@ async fn a_call_that_looks_up_an_edition_counts_once_against_the_rate_limit() ->
 }
 
 #[tokio::test]
-async fn deploy_commands_ask_whether_the_cluster_knows_the_edition() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--groups=2").env("COMMONS_FORMATS", "2-6").start().await?;
-    let (address, token) = (node.listen().to_string(), node.token().unwrap_or_default());
-    let folder = tests::place::TempDir::new()?;
-    std::fs::write(folder.path().join("relay.js"), RELAY)?;
-    std::fs::write(folder.path().join("index.html"), "Hello")?;
-    for (kind, source) in [("function", "relay.js"), ("actor", "relay.js"), ("workflow", "relay.js"), ("app", ".")] {
-        let args = ["--node", &address, "--token", &token, kind, "deploy", source, "--edition", "2027"];
-        let output = cli::commons_at(folder.path(), args)?;
-        assert!(output.err.contains("does not support edition 2027 yet"), "{output:?}");
-    }
-    node.check_no_panic()
-}
-
-#[tokio::test]
 async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    for (name, edition, logged, expected) in
-        [("released", 2026, "id", "missing"), ("reread", 2027, "id", "found"), ("stopped", 2027, "m", "unsafe_retry")]
-    {
+    for (name, logged, expected) in [("reread", "id", "found"), ("stopped", "m", "unsafe_retry")] {
         let source = |end: &str| {
             format!(
                 "export default async () => {{
@@ -275,8 +258,8 @@ async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
         };
         let body = json!({ "name": name }).to_string();
         let headers = [("Idempotency-Key", name)];
-        create_database(&http, name, edition).await?;
-        http.deploy(name, &source("throw new Error('down')"), json!({ "edition": edition })).await?;
+        create_database(&http, name).await?;
+        http.deploy(name, &source("throw new Error('down')"), json!({})).await?;
         assert_eq!(http.send("POST", "/v1/function/Call", &headers, body.as_bytes()).await?.code, 500);
 
         let tables = json!({"t": {"renamed": {"n": "m"}}, "u": {}});
@@ -291,11 +274,11 @@ async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_edition_refuses_a_misspelt_retry() -> Result<()> {
+async fn a_misspelt_retry_is_refused() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
-    for (name, edition, retry) in [("misspelt", 2027, "'fresh'"), ("old", 2026, "'fresh'"), ("own", 2027, "() => 1")] {
+    for (name, retry) in [("misspelt", "'fresh'"), ("own", "() => 1")] {
         let source = format!("export const retry = {retry}; export default () => ({{}})");
-        let refusal = node.caller().deploy(name, &source, json!({ "edition": edition })).await.err();
+        let refusal = node.caller().deploy(name, &source, json!({})).await.err();
         let names_option = refusal.map(|error| format!("{error:#}").contains("the export retry"));
         assert_eq!(names_option, (name == "misspelt").then_some(true), "{name}");
     }
