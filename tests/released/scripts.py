@@ -4,13 +4,15 @@
     scripts.py BINARY [TEXT]    runs the tests whose names contain TEXT; default: all
 
 `COMMIT/scripts` holds the scripts that a release added to its own tests, and `cases.py` there has the results that it
-expected. These folders never change. `corrections.toml` lists each result that a later release changed on purpose.
+expected. These folders never change. `corrections.toml` lists each result that a later release changed on purpose, and
+each upgrade step that the owner of a script has to take. The tests run on a copy that has been through those steps.
 It needs only the standard library, and Node.js for the scripts whose results must equal those of Node.
 """
 
 import json
 import os
 import runpy
+import shutil
 import socket
 import subprocess
 import sys
@@ -27,6 +29,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CORRECTIONS = tomllib.loads((HERE / "corrections.toml").read_text())
+STEPS = CORRECTIONS.pop("steps")
 Json = Any
 
 
@@ -114,8 +117,11 @@ class Test:
         expected = CORRECTIONS.get(key, expected)
         if "equals" in expected:
             holds = json.dumps(actual, sort_keys=True) == json.dumps(json.loads(expected["equals"]), sort_keys=True)
+        elif "one_of" in expected:
+            holds = actual in expected["one_of"]
         else:
-            holds = all(part in actual for part in expected["contains"])
+            text = actual if isinstance(actual, str) else json.dumps(actual)
+            holds = all(part in text for part in expected["contains"])
         if not holds:
             self.breaks.append(f"{key}\n  expected {expected}\n  but got {json.dumps(actual)}")
 
@@ -147,6 +153,19 @@ def node(binary: str) -> Iterator[Caller]:
             process.wait()
 
 
+@contextmanager
+def upgraded_scripts() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory() as copy:
+        for folder in HERE.glob("*/scripts"):
+            shutil.copytree(folder, Path(copy, folder.relative_to(HERE)))
+        for step in STEPS:
+            file = Path(copy, step["file"])
+            text = file.read_text(encoding="utf-8")
+            assert step["replace"] in text, f"{step['file']} lacks {step['replace']}"
+            file.write_text(text.replace(step["replace"], step["with"]), encoding="utf-8")
+        yield Path(copy)
+
+
 def main() -> int:
     if len(sys.argv) < 2:
         raise SystemExit(__doc__)
@@ -156,8 +175,8 @@ def main() -> int:
     os.environ.update(COMMONS_TEST_LOOPBACK_ONLY="1", COMMONS_CONFIG=os.devnull)
     breaks: list[str] = []
     checked: set[str] = set()
-    with node(str(binary)) as first, node(str(binary)) as other:
-        for file in sorted(HERE.glob("*/scripts/cases.py")):
+    with node(str(binary)) as first, node(str(binary)) as other, upgraded_scripts() as scripts:
+        for file in sorted(scripts.glob("*/scripts/cases.py")):
             for function, run in runpy.run_path(str(file)).items():
                 name = f"{file.parts[-3]} {function}"
                 if not function.startswith("test_") or wanted not in name:

@@ -165,7 +165,8 @@ def compare_runs(token: str) -> Iterator[str]:
         while (wrong := [id for id in expected if state(id) != expected[id]]) and time.time() < deadline:
             time.sleep(0.1)
         for id in wrong:
-            yield f"{when}, the run {id} is {state(id)} and not {expected[id]}: {call(token, 'workflow/Status', run(id))}"
+            error = must(token, "workflow/Status", **run(id)).get("error")
+            yield f"{when}, the run {id} is {state(id)} and not {expected[id]}: {error}"
 
     waiting, stopped, completed = ("running", 1), ("needs_review", 1), ("completed", 11)
     states = dict.fromkeys(RUNS, waiting) | dict.fromkeys(STOPPED, stopped) | {"undoing": ("needs_review", 101)}
@@ -271,7 +272,7 @@ def main() -> int:
         raise SystemExit(__doc__)
     binary, *args = sys.argv[1:]
     parts = [arg for arg in args if arg != "--all-kills"] or ["data", "backup", "export", "check", "kills"]
-    breaks: list[str] = []
+    breaks = 0
     with tempfile.TemporaryDirectory() as folder:
         set_clock(RECORDING / "one-node.tar.xz", Path(folder))
         for part in parts:
@@ -280,8 +281,10 @@ def main() -> int:
                 found = check_kills(binary, root, 1 if "--all-kills" in args else KILLS_EVERY)
             else:
                 found = check_beforehand(binary, root) if part == "check" else check_form(binary, part, root)
-            breaks += [f"{part}: {text}" for text in found]
-    print(*breaks[:40], f"{len(parts)} part(s) of the upgrade checked, {len(breaks)} break(s)", sep="\n")
+            for text in found:
+                print(f"{part}: {text}", flush=True)
+                breaks += 1
+    print(f"{len(parts)} part(s) of the upgrade checked, {breaks} break(s)")
     return int(bool(breaks))
 
 
