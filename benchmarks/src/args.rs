@@ -53,13 +53,6 @@ pub struct Args {
     /// Declare that the `--before` build is release 0.1.2, so that the cases are checked against their targets for it
     #[arg(long, requires = "before")]
     pub released: bool,
-    /// In the `db` record cases, use a table in a database instead of a standalone table
-    #[arg(long, default_value_if("edition", "true", "true"))]
-    pub database: bool,
-    /// Put the databases and the code of the measured build under edition 2027, but not those of the `--before` build.
-    /// It implies `--database` for both
-    #[arg(long)]
-    pub edition: bool,
     /// The vectors of the cases `vector`, `vectorfilter` and `vectorhnsw`, which `cargo xtask bench` makes and passes.
     /// Without them, these cases are left out
     #[arg(long, value_name = "FILE")]
@@ -108,7 +101,6 @@ mod tests {
         let args = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
         assert!(args.has("w1") && !args.has("w3") && args.preload && args.caps);
         assert_eq!((args.round.as_millis(), args.rounds, args.writers), (500, 3, Some(vec![1, 64])));
-        assert!(!args.database && parsed("dbget --edition").unwrap().database);
         for wrong in ["reads", "--seconds", "--seconds 0", "--writers 0", "--rate 0"] {
             assert!(parsed(wrong).is_err(), "{wrong}");
         }

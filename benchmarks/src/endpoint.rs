@@ -60,12 +60,11 @@ async fn deploy(ours: &Commons) -> Result<String> {
     let ann = json!({"email": "ann@example.com", "password": "a long password"});
     let ann = client.call_json("user", "SignUp", &ann).await?;
     let schema = json!({"database": "app", "tables": {"tasks": {"rules": {"read": "owner == $user"}}}});
-    client.call_json("db", "SetSchema", &ours.under_edition(schema)).await?;
+    client.call_json("db", "SetSchema", &schema).await?;
     let record = records::task(ann["user"]["id"].as_str().unwrap_or_default(), 0);
     client.call_json("db", "Create", &json!({"table": "app/tasks", "id": "t0", "record": record})).await?;
     let function =
         json!({"name": "show", "runtime": "js", "source": FUNCTION, "scopes": ["db:read"], "end_users": true});
-    let function = ours.under_edition(function);
     // The first deployment waits for the engine to be compiled.
     until(async || Ok(client.call_json("function", "Deploy", &function).await?)).await?;
     let with_text = |field: &str| json!({"required": [field], "properties": {field: {"type": "string"}}});
@@ -76,7 +75,7 @@ async fn deploy(ours: &Commons) -> Result<String> {
         "source": ENDPOINT, "scopes": ["db:read"], "env_vars": {"COMMONS_ENDPOINTS": "Show"},
     });
     client.call_json("package", "Prepare", &api).await?;
-    client.call_json("function", "Deploy", &ours.under_edition(main)).await?;
+    client.call_json("function", "Deploy", &main).await?;
     client.call_json("package", "Activate", &json!({"name": "app-api", "interface": api["interface"]})).await?;
     Ok(ann["access_token"].as_str().unwrap_or_default().into())
 }

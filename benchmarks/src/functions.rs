@@ -27,7 +27,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let client = ours.client(&ours.token).await?.with_deadline(Duration::from_secs(60));
     let deploy = async |name: String| {
         let request = json!({"name": name, "runtime": "js", "source": format!("{HANDLER} // {name}")});
-        client.call_json("function", "Deploy", &ours.under_edition(request)).await
+        client.call_json("function", "Deploy", &request).await
     };
     let began = Instant::now();
     deploy("hello".into()).await?;

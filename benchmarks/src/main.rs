@@ -73,9 +73,6 @@ async fn main() -> Result<()> {
         return worker::serve(flag, node, concurrency.parse()?).await;
     }
     let args = args::Args::parse();
-    // The two builds are told apart by their paths.
-    let is_one_path = args.before == Some(stores::binary()?);
-    ensure!(!(args.edition && is_one_path), "to compare the editions of one build, give `--before` a link to it");
     let scratch = processes::ScratchDir::new(&args.data)?;
     let bench = Bench { device: disk::Device::of(scratch.path())?, scratch, args };
     let fsync = disk::probe(bench.scratch.path()).context("cannot measure the disk")?;

@@ -182,18 +182,6 @@ impl Client {
         Ok(Reply { reply, stale })
     }
 
-    /// The former name of [`Client::call_detailed`].
-    #[deprecated(note = "renamed to `call_detailed`")]
-    pub async fn call_told<R: Request>(&self, request: R) -> Result<Reply<R::Response>, Error> {
-        self.call_detailed(request).await
-    }
-
-    /// The former name of [`Client::call_json_detailed`].
-    #[deprecated(note = "renamed to `call_json_detailed`")]
-    pub async fn call_json_told(&self, service: &str, endpoint: &str, request: &Value) -> Result<Reply<Value>, Error> {
-        self.call_json_detailed(service, endpoint, request).await
-    }
-
     /// Like [`Client::call_json`], for a call that is safe to repeat. It sends no request id, and allows no stale reply.
     pub(crate) async fn read_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
         let client = Client { request_id: None, stale_ok: false, ..self.clone() };
@@ -225,7 +213,7 @@ impl Client {
             kind: TypeId::of::<R>(),
             schema: self.schema::<R>(),
             binary,
-            json: Endpoint::of::<R>().request_to_json,
+            json: |binary| Endpoint::of::<R>().request_without_defaults(binary),
         };
         let (service, endpoint) = (self.full_name(R::SERVICE), R::ENDPOINT.into());
         Ok(Envelope { service, endpoint, request, target, stale_ok: self.stale_ok })

@@ -64,7 +64,3 @@ pub use transaction::Transaction;
 pub use wire::frame::Trace;
 pub use wire::{Outcome, Reason, Request};
 pub use worker::{Job, Worker};
-
-/// The former name of [`Reply`].
-#[deprecated(note = "renamed to `Reply`")]
-pub type Told<T> = Reply<T>;

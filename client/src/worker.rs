@@ -93,9 +93,8 @@ impl Worker {
             let mut event = event?;
             let text = |field: &str| event[field].as_str().unwrap_or_default().to_string();
             let (id, key, attempt) = (text("id"), text("key"), event["attempt"].as_u64().unwrap_or(0));
-            // A node before release 0.1.4 sends no request id.
-            let request_id = event["request_id"].as_str().filter(|sent| !sent.is_empty()).unwrap_or(&id).to_string();
-            let job = Job { id: id.clone(), request_id, key, message: event["message"].take(), attempt };
+            let job =
+                Job { id: id.clone(), request_id: text("request_id"), key, message: event["message"].take(), attempt };
             let running = handle(job);
             let result = tokio::select! {
                 biased;

@@ -22,7 +22,7 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
     let is_trip = code.starts_with(trip::NAME.as_bytes());
     if request.is_null() {
         let name = if is_trip { trip::NAME } else { NAME };
-        let workflows = json!([{"name": name, "methods": [], "open": [], "state_version": 1, "is_pinned": is_trip}]);
+        let workflows = json!([{"name": name, "methods": [], "open": [], "state_version": 1}]);
         return Ok(HttpResponse::json(200, workflows.to_string()));
     }
     // This engine names checkpoints, so that nodes keep the journals of runs, but it always loses them.
@@ -61,10 +61,8 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
         };
         break;
     }
-    if is_trip {
-        // All versions of this workflow ask for the same rows.
-        response["differences"] = json!({});
-    }
+    // No version of either workflow leaves out or reorders a step of another.
+    response["differences"] = json!({});
     // Sometimes delay the response. This leaves time for the node to crash after a step has taken effect, or for
     // another node to execute the same workflow run concurrently.
     let ms = if run.is_faulty() && run.between(0, 2) == 0 { run.between(0, 2000) } else { run.between(0, 20) };

@@ -34,11 +34,3 @@ impl Outbound for MockOutbound {
         })
     }
 }
-
-/// The former name of [`OutboundRequest`].
-#[deprecated(note = "renamed to `OutboundRequest`")]
-pub type Heard = OutboundRequest;
-
-/// The former name of [`MockOutbound`].
-#[deprecated(note = "renamed to `MockOutbound`")]
-pub use self::MockOutbound as Way;

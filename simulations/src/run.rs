@@ -158,12 +158,6 @@ impl Run {
         self.run_state.outbound_requests.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The former name of [`Run::outbound_requests`].
-    #[deprecated(note = "renamed to `outbound_requests`")]
-    pub fn heard(&self) -> Vec<OutboundRequest> {
-        self.outbound_requests()
-    }
-
     /// Sleeps for a random time of up to `ms` virtual milliseconds.
     pub async fn pause(&self, ms: u64) {
         let wait = Duration::from_millis(self.between(0, ms));
@@ -356,11 +350,3 @@ impl<T: serde::de::DeserializeOwned> Items<T> {
         }
     }
 }
-
-/// The former name of [`RunState`].
-#[deprecated(note = "renamed to `RunState`")]
-pub type Desk = RunState;
-
-/// The former name of [`PendingCall`].
-#[deprecated(note = "renamed to `PendingCall`")]
-pub type Visit = PendingCall;

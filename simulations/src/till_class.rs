@@ -24,7 +24,7 @@ pub async fn answer(run: &RunState, request: Value) -> HttpResponse {
     for message in turn.messages {
         let outcome = Outcome::default().id(message.id.clone());
         held += message.args.0.as_i64().unwrap_or(0);
-        if message.method == "close" && turn.can_clear {
+        if message.method == "close" {
             let credit = ServiceCall::default().service("wallet".into()).endpoint("Credit".into());
             let credit = credit.request(Json(json!({"amount": held, "reference": message.id})));
             // The state keeps the amount, so only the service's deletion prevents a second payment.

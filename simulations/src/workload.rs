@@ -40,7 +40,3 @@ impl std::fmt::Debug for Workload {
         f.write_str(self.name)
     }
 }
-
-/// The former name of [`WorkloadFuture`].
-#[deprecated(note = "renamed to `WorkloadFuture`")]
-pub type Held = WorkloadFuture;

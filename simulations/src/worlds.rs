@@ -129,11 +129,3 @@ fn run_storm(seed: u64, trace: bool) -> Result<RunSummary, String> {
 fn explain_storm(seed: u64) -> String {
     format!("{:?}", workloads::storm(seed))
 }
-
-/// The former name of [`RunSummary`].
-#[deprecated(note = "renamed to `RunSummary`")]
-pub type Ran = RunSummary;
-
-/// The former name of [`Coverage`].
-#[deprecated(note = "renamed to `Coverage`")]
-pub type Covered = Coverage;

@@ -29,10 +29,10 @@ impl Actors {
     pub async fn in_scripts(bench: &Bench, binary: &Path) -> Result<Actors> {
         let commons = Commons::start(bench, binary, 1).await?;
         let client = commons.client(&commons.account_token).await?.with_deadline(Duration::from_secs(60));
-        let class = commons.under_edition(json!({"source": CLASS}));
+        let class = json!({"source": CLASS});
         // The first deployment waits for the engine to be compiled.
         until(async || Ok(client.call_json("actor", "Deploy", &class).await?)).await?;
-        let function = commons.under_edition(json!({"name": "trivial", "runtime": "js", "source": FUNCTION}));
+        let function = json!({"name": "trivial", "runtime": "js", "source": FUNCTION});
         client.call_json("function", "Deploy", &function).await?;
         let actors = Actors { commons, workers: Vec::new() };
         until(async || actors.caller().await?.invoke().await).await?;
@@ -53,7 +53,7 @@ impl Actors {
             "source": "export const Ping = () => ({ done: true })", "env_vars": {"COMMONS_ENDPOINTS": "Ping"},
         });
         client.call_json("package", "Prepare", &package).await?;
-        client.call_json("my-package.function", "Deploy", &actors.commons.under_edition(main)).await?;
+        client.call_json("my-package.function", "Deploy", &main).await?;
         client.call_json("package", "Activate", &package).await?;
         Ok(actors)
     }

@@ -17,8 +17,6 @@ use std::time::{Duration, Instant};
 /// The benchmark account's quota of calls in flight on a node. The node derives the account's admission window from
 /// this quota, and so admits 256 of its calls at a time.
 const IN_FLIGHT: u32 = 4096;
-/// The edition that `--edition` selects.
-const EDITION: u32 = 2027;
 
 pub struct Commons {
     pub nodes: Vec<Node>,
@@ -28,7 +26,6 @@ pub struct Commons {
     /// skip.
     pub account_token: String,
     pub binary: PathBuf,
-    is_under_edition: bool,
     /// Extra arguments for the nodes that are started next.
     pub flags: &'static str,
     groups: Option<u16>,
@@ -84,7 +81,6 @@ impl Commons {
             token: String::new(),
             account_token: String::new(),
             binary: binary.canonicalize()?,
-            is_under_edition: bench.args.edition && bench.args.before.as_deref() != Some(binary),
             flags: "",
             groups,
             archive: None,
@@ -99,14 +95,6 @@ impl Commons {
         self.grow(bench, 1).await?;
         self.account_token = self.create_account("bench", json!([{"in_flight": IN_FLIGHT}])).await?;
         self.grow(bench, nodes - 1).await
-    }
-
-    /// Adds the edition to a request that sets a schema or deploys code, if `--edition` applies to this build.
-    pub fn under_edition(&self, mut request: Value) -> Value {
-        if self.is_under_edition {
-            request["edition"] = EDITION.into();
-        }
-        request
     }
 
     /// Starts `more` additional nodes, and waits until they have their share of the groups.

@@ -17,7 +17,7 @@ const FIVE_READS: &str = r#"for (let n = 0; n < 5; n++) {
 pub async fn start(bench: &Bench, binary: &Path) -> Result<Commons> {
     let commons = Commons::start(bench, binary, 1).await?;
     let client = commons.client(&commons.account_token).await?.with_deadline(Duration::from_secs(60));
-    let schema = commons.under_edition(json!({"database": "app", "tables": {"tasks": {}}}));
+    let schema = json!({"database": "app", "tables": {"tasks": {}}});
     client.call_json("db", "SetSchema", &schema).await?;
     for n in 0..5 {
         let request = json!({"table": "app/tasks", "id": format!("t{n}"), "record": super::records::task("ann", n)});
@@ -30,7 +30,6 @@ pub async fn start(bench: &Bench, binary: &Path) -> Result<Commons> {
     ] {
         let source = format!("export default {{ async fetch() {{ {body} return Response.json({{ done: true }}); }} }}");
         let request = json!({"name": function.name(), "runtime": "js", "source": source, "scopes": ["db:read"]});
-        let request = commons.under_edition(request);
         // The first deployment waits for the engine to be compiled.
         until(async || Ok(client.call_json("function", "Deploy", &request).await?)).await?;
     }

@@ -55,19 +55,11 @@ impl Records {
         let (owner, access_token) = sign_up(&commons).await?;
         let client = commons.client(&commons.account_token).await?;
         let call = async |endpoint: &str, request: Value| client.call_json("db", endpoint, &request).await;
-        let (database, mut table) = (json!({"database": "app", "tables": {"tasks": {}}}), "tasks");
-        if bench.args.database {
-            call("SetSchema", commons.under_edition(database)).await?;
-            table = "app/tasks";
-        }
+        call("SetSchema", json!({"database": "app", "tables": {"tasks": {}}})).await?;
+        let table = "app/tasks";
         call("SetRules", json!({"table": table, "read": "owner == $user", "create": "owner == $user"})).await?;
         call("CreateIndex", json!({"table": table, "field": "owner"})).await?;
-        // Release 0.1.1 has only indexes of one field.
-        if call("CreateIndex", json!({"table": table, "fields": ["owner", "status", "score"]})).await.is_err() {
-            for field in ["status", "score"] {
-                call("CreateIndex", json!({"table": table, "field": field})).await?;
-            }
-        }
+        call("CreateIndex", json!({"table": table, "fields": ["owner", "status", "score"]})).await?;
         for first in (0..records / BATCH).map(|batch| batch * BATCH) {
             let write = |n: u64| {
                 let of = if n.is_multiple_of(OWNERS) { owner.clone() } else { format!("user-{}", n % OWNERS) };
@@ -90,7 +82,7 @@ impl Records {
             "projects": {"rules": rules, "indexes": [{"fields": ["name"]}]},
             "tasks": {"rules": rules, "indexes": [{"fields": ["owner"]}], "references": {"project": "projects cascade"}},
         });
-        let schema = commons.under_edition(json!({"database": "app", "tables": tables}));
+        let schema = json!({"database": "app", "tables": tables});
         client.call_json("db", "SetSchema", &schema).await?;
         let owned_projects = bench.args.keys.min(REFERRING_MAX) / TASKS_PER_PROJECT / OWNERS;
         let projects = owned_projects * OWNERS;

@@ -46,7 +46,7 @@ impl Systems {
             "indexes": [{"fields": ["owner"]}],
             "vector": {"field": "embedding", "dimensions": DIMENSIONS},
         });
-        let schema = commons.under_edition(json!({"database": "app", "tables": {"texts": texts}}));
+        let schema = json!({"database": "app", "tables": {"texts": texts}});
         commons.client(&commons.account_token).await?.call_json("db", "SetSchema", &schema).await?;
         Ok(Systems { data: Rc::new(data), commons, postgres, user, access_token })
     }

@@ -229,7 +229,7 @@ async fn clearing_ends_the_turn_and_fails_on_a_cluster_that_would_ignore_it() {
     assert_eq!(run(Value::Null, 0, &[step("clear")]).await["outcomes"][0]["error"]["code"], 500);
 
     let message = json!({"method": "step", "args": {"then": "clear"}});
-    let turn = serde_json::from_value(json!({"can_clear": true, "messages": [message, message]})).unwrap();
+    let turn = serde_json::from_value(json!({"messages": [message, message]})).unwrap();
     let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
     let commit = turn::run(&Tally::methods(), turn, reader).await;
     assert_eq!((&commit["outcomes"][0]["clears_actor"], &commit["outcomes"][1]), (&json!(true), &Value::Null));
@@ -239,7 +239,7 @@ async fn clearing_ends_the_turn_and_fails_on_a_cluster_that_would_ignore_it() {
 async fn a_row_or_a_timer_after_clearing_fails_the_message() {
     for then in ["late row", "late timer"] {
         let message = json!({"method": "step", "args": {"then": then}});
-        let turn = serde_json::from_value(json!({"can_clear": true, "messages": [message]})).unwrap();
+        let turn = serde_json::from_value(json!({"messages": [message]})).unwrap();
         let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
         let outcome = turn::run(&Tally::methods(), turn, reader).await["outcomes"][0].take();
         assert_eq!((&outcome["error"]["code"], &outcome["clears_actor"]), (&json!(500), &Value::Null), "{then}");

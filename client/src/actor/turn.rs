@@ -29,13 +29,12 @@ pub(super) struct Turn {
     state: Value,
     state_version: u32,
     messages: Vec<Envelope>,
-    can_clear: bool,
 }
 
 /// Runs the turn, and returns fields for `actor.Commit`: the new state and each message's outcome, or `crash` if the
 /// whole turn failed.
 pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Reader) -> Value {
-    let Turn { key, mut state, mut state_version, messages, can_clear, .. } = turn;
+    let Turn { key, mut state, mut state_version, messages, .. } = turn;
     let mut cx = Context::<A>::new(Rows::new(reader, A::NAME, key));
     let (began, mut outcomes, mut effects, mut bytes) = (Instant::now(), Vec::new(), 0, 0);
     for envelope in messages {
@@ -43,9 +42,6 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
         let handled = catch_panic(handle(methods, &state, state_version, &mut cx)).await;
         let Effects { sends, timers, calls, events } = take(&mut cx.effects);
         let (written, clears_actor) = (take(&mut cx.rows.written), take(&mut cx.rows.is_cleared));
-        if clears_actor && !can_clear {
-            cx.failure = Some(Failure::exception("an actor can be cleared once every node has been upgraded"));
-        }
         match cx.rows.interruption.take() {
             Some(error) if outcomes.is_empty() => return crash(format_args!("cannot read a row: {error}")),
             Some(_) => break,

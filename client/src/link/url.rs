@@ -58,7 +58,7 @@ impl Target {
         Ok(Target { host: host.into(), port, is_secure, request })
     }
 
-    /// Prefers the proxy, if there is one. Release 0.1.3 ignored it, so a node that it cannot reach is called directly.
+    /// Prefers the proxy, if there is one. A node that it cannot reach is called directly.
     pub async fn connect(self, tls: Option<&Tls>) -> io::Result<DuplexStream> {
         let server = format!("{}:{}", self.host, self.port);
         let direct = async { self.open(tls, dial(&server).await?).await }.boxed();

@@ -15,4 +15,5 @@ pub use service::service;
 #[doc(hidden)]
 pub mod internals {
     pub use crate::api::internal::*;
+    pub use crate::service::rows::{ENCLOSURES, INDEX};
 }

@@ -1,6 +1,6 @@
 use sdk::fetch::{FORBIDDEN_ADDRESS, Fetched};
 use sdk::{Result, Sandbox};
-use service_rss::internals::{CountRequest, StoreRequest};
+use service_rss::internals::{CountRequest, ENCLOSURES, INDEX, StoreRequest};
 use service_rss::*;
 use std::time::Duration;
 
@@ -203,15 +203,20 @@ fn items_that_share_an_id_are_each_stored_once_as_they_come_and_go() {
 }
 
 #[test]
-fn enclosures_are_stored_from_format_5_on_and_updated_with_their_entry() {
+fn enclosures_are_added_to_entries_of_format_4_and_updated_with_their_entry() {
     let episode = r#"<item><guid>1</guid><enclosure url="/1.mp3" type="audio/mpeg" length="12"/></item>"#;
     let sandbox = Sandbox::new(service());
-    sandbox.set_format(sdk::Format::V4);
     serve(&sandbox, 200, &[], episode);
     add(&sandbox, "a").unwrap();
+    let to_format_4 = |tx: &mut sdk::Tx| {
+        let mut index = sdk::Read::get_or_default(tx, &INDEX)?;
+        index[0].digest ^= 1;
+        tx.delete_table(&ENCLOSURES);
+        tx.put(&INDEX, &index)
+    };
+    sandbox.change("a", to_format_4).unwrap();
     let files = || sandbox.call(FeedRequest::default()).unwrap().entries.remove(0).enclosures;
     assert_eq!(files(), []);
-    sandbox.set_format(sdk::Format::V5);
     refetch(&sandbox);
     assert_eq!(
         files(),

@@ -165,9 +165,6 @@ fn each_segment_of_a_long_message_counts_towards_the_daily_limit() {
         on.configure("sms.per_day", &segments.to_string());
         on.call(sms(&message)).unwrap();
         assert!(on.call(sms("a").to("+447700900124".into())).unwrap_err().is(&ALLOWANCE_USED), "{message}");
-        let upgrading = Sandbox::new(service());
-        upgrading.set_format(sdk::Format::V4);
-        assert_eq!(upgrading.call(sms(&message)).is_ok(), segments == 1);
     }
 }
 

@@ -10,18 +10,6 @@ fn audited(service: &Service) -> Vec<&Endpoint> {
 }
 
 #[test]
-fn every_version_of_an_audited_endpoint_is_audited() {
-    for service in services::all() {
-        let audited = audited(&service);
-        for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
-            let is_related = audited.iter().any(|other| other.public_name() == endpoint.public_name());
-            let is_audited = audited.iter().any(|other| other.name == endpoint.name);
-            assert!(is_audited || !is_related, "{} needs .audited() in its service/mod.rs", endpoint.id());
-        }
-    }
-}
-
-#[test]
 fn only_calls_that_affect_a_whole_collection_have_an_audit_target() {
     let services = services::all();
     let target = |id: &str, json: serde_json::Value| {

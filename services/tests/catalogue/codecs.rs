@@ -57,10 +57,9 @@ fn the_examples_survive_a_round_trip() {
 }
 
 #[test]
-fn an_empty_request_has_its_zero_values_and_unknown_fields_are_ignored() {
+fn an_empty_request_has_its_zero_values() {
     for endpoint in endpoints() {
         let empty = (endpoint.request_from_json)(json!({})).unwrap_or_else(|e| panic!("{}: {e}", endpoint.id()));
-        assert_eq!((endpoint.request_from_json)(json!({"no_such_field": [1]})).unwrap(), empty, "{}", endpoint.id());
         let shown = (endpoint.request_to_json)(&empty).unwrap();
         let schema = (endpoint.request)();
         for (name, value) in shown.as_object().expect("a request is an object") {

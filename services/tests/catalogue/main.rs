@@ -12,6 +12,7 @@ mod original;
 mod pages;
 mod properties;
 mod retention;
+mod round_trips;
 mod schema;
 mod secrets;
 
@@ -85,9 +86,8 @@ fn every_implemented_public_endpoint_has_an_example() {
 }
 
 #[test]
-fn a_new_built_in_service_says_what_packages_can_be_granted() {
-    // Unlike a user's own service, a new built-in one marks its whole table with its format.
-    for (service, _) in catalogue().iter().filter(|(_, table)| table.iter().all(|it| it.since >= sdk::Format::V6)) {
+fn a_built_in_service_says_what_packages_can_be_granted() {
+    for (service, _) in catalogue() {
         let is_closed = services::package::Grant::parse(&format!("{}:AddedLater", service.name())).is_err();
         assert!(is_closed, "declare [BuiltIn] in the table of {}, and run `cargo xtask openapi`", service.name());
     }

@@ -143,7 +143,7 @@ fn endpoints_and_fields_match_the_original_api() {
         let theirs = of["endpoints"].as_array().unwrap();
         let own = table
             .iter()
-            .filter(|endpoint| !endpoint.internal && endpoint.extends.is_none())
+            .filter(|endpoint| !endpoint.internal)
             .filter(|endpoint| !theirs.iter().any(|their| their["name"] == endpoint.name));
         let own: Vec<String> = own.map(Endpoint::id).collect();
         let added = ADDED_ENDPOINTS.iter().filter(|id| id.split('.').next() == Some(service.name()));

@@ -21,12 +21,12 @@ fn words(properties: impl Iterator<Item = Property>) -> String {
 pub fn table() -> String {
     let mut out = String::from(
         "# What the endpoint tables declare. Written by `cargo xtask openapi`; see docs/internals/properties.md.\n\
-         # The properties of SERVICE.* apply to all of its endpoints, and an extension has those of its endpoint.\n\
+         # The properties of SERVICE.* apply to all of its endpoints.\n\
          # Internal endpoints are listed only if they have properties of their own.\n",
     );
     for service in built_in() {
         out += &format!("\n{}.*{}\n", service.name(), words(service.properties().iter().copied()));
-        for endpoint in service.endpoints().filter(|endpoint| endpoint.extends.is_none()) {
+        for endpoint in service.endpoints() {
             let own = words(endpoint.properties().skip(service.properties().len()));
             if endpoint.internal && own.is_empty() {
                 continue;
@@ -48,7 +48,7 @@ pub fn for_packages() -> String {
     };
     let row = |service: &Service| {
         let grantable = service.endpoints().filter(|endpoint| endpoint.has(Grantable));
-        let names: BTreeSet<&str> = grantable.map(Endpoint::public_name).collect();
+        let names: BTreeSet<&str> = grantable.map(|endpoint| endpoint.name).collect();
         format!("    ({:?}, {:?}),\n", service.name(), Vec::from_iter(names).join(" "))
     };
     format!(
@@ -84,10 +84,10 @@ fn released_endpoints_can_be_granted_exactly_as_before() {
 }
 
 #[test]
-fn properties_reach_extensions_and_the_endpoints_outside_the_table() {
+fn properties_reach_the_endpoints_outside_the_table() {
     for (service, table) in services::tables() {
         for endpoint in service.endpoints() {
-            let expected: Vec<Property> = match table.iter().find(|it| it.name == endpoint.public_name()) {
+            let expected: Vec<Property> = match table.iter().find(|it| it.name == endpoint.name) {
                 Some(declared) => declared.properties().collect(),
                 None if endpoint.name == "~UndoWrites" && endpoint.has(RestoreStep) => continue,
                 None => table[0].table_properties.to_vec(),
@@ -198,7 +198,7 @@ fn the_javascript_client_knows_the_fields_that_are_never_empty() {
         let name = format!("{}.{}", endpoint.service, endpoint.name).to_lowercase();
         (!fields.is_empty()).then(|| format!("  {name:?}: {fields:?},"))
     };
-    let declared: BTreeSet<String> = endpoints().iter().filter(|it| it.extends.is_none()).filter_map(line).collect();
+    let declared: BTreeSet<String> = endpoints().iter().filter_map(line).collect();
     let listed = include_str!("../../../client/typescript/ids.js").lines().filter(|line| line.starts_with("  \""));
     assert_eq!(listed.map(String::from).collect::<BTreeSet<_>>(), declared);
 }

@@ -288,8 +288,5 @@ fn a_schema_is_refused_if_it_could_keep_a_deleted_users_record() {
     }
     refused(both.set_schema("other", json!({"t": {"ids": "people"}})), db::BAD_SCHEMA);
     let schema = json!({"database": "other", "tables": tables()});
-    refused(ask::<db::SetSchemaRequest>(&both.db.account("shop.p1"), schema.clone()), db::BAD_SCHEMA);
-    both.db.set_format(sdk::Format::V6);
-    let error = ask::<db::SetSchemaRequest>(&both.db, schema).unwrap_err();
-    assert!(error.is(&wire::error::reasons::UPGRADE_PENDING), "{error}");
+    refused(ask::<db::SetSchemaRequest>(&both.db.account("shop.p1"), schema), db::BAD_SCHEMA);
 }

@@ -10,7 +10,7 @@ endpoints! { url [BuiltIn]:
     [Grantable] Handler Create(CreateRequest) -> CreateResponse;
     [Grantable] Handler Shorten(ShortenRequest) -> ShortenResponse;
     [Grantable] Handler Resolve(ResolveRequest) -> ResolveResponse;
-    [Grantable, Overwrites] Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, Overwrites, IgnoresReadOnly(&["created", "hitCount"])] Handler Update(UpdateRequest) -> UpdateResponse;
     [Grantable]
     frees shared Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| id_of(&r.id, &r.short_url), "id or shortURL");
     [Grantable, RestoreStep, NeverEmpty("shortURL")] reads Handler List(ListRequest) -> ListResponse;

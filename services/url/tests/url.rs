@@ -210,16 +210,13 @@ fn address_of(bytes: usize) -> String {
 }
 
 #[test]
-fn long_destinations_are_kept_whole_once_every_node_accepts_them() {
+fn long_destinations_are_kept_whole() {
     let links = links();
     for bytes in [2049, 8000, DESTINATION_BYTES_MAX] {
         let id = create_to(&links, "", &address_of(bytes)).unwrap().id;
         assert_eq!(resolve(&links, &id).unwrap(), address_of(bytes));
     }
     assert_eq!(create_to(&links, "", &address_of(DESTINATION_BYTES_MAX + 1)).unwrap_err().code, 400);
-    links.set_format(sdk::Format::V3);
-    create_to(&links, "", &address_of(2048)).unwrap();
-    assert!(create_to(&links, "", &address_of(2049)).unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
 }
 
 #[test]

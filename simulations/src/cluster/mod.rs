@@ -21,7 +21,6 @@ mod eviction;
 mod exclusions;
 mod faults;
 #[cfg(test)]
-pub(crate) mod formats;
 mod healing;
 mod leases;
 mod lifecycle;
@@ -101,11 +100,3 @@ impl World {
         }
     }
 }
-
-/// The former name of [`ClientCall`].
-#[deprecated(note = "renamed to `ClientCall`")]
-pub type Asked = ClientCall;
-
-/// The former name of [`ClientEvent`].
-#[deprecated(note = "renamed to `ClientEvent`")]
-pub use crate::traffic::ClientEvent as Back;

@@ -38,8 +38,6 @@ impl NodeProcess {
         };
         let mut groups = self.handles.iter().map(to_entry).collect();
         let (sender, meta) = watch::channel(meta.clone());
-        #[cfg(test)]
-        super::formats::vary(&tasks.runtime, sender.clone(), outbound.0.clone());
         tasks.meta = Some(sender);
         let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.env.clone());
         let (cluster_view, run_state) = (tasks.standing.clone(), outbound.0.clone());

@@ -171,10 +171,7 @@ impl NodeProcess {
             let mut driver = ShardDriver::new(config, on_event, random)
                 .with_mutants(Mutant::of_shards(plan.mutant))
                 .with_local_messages_max(crate::local_messages_max(plan.seed));
-            // For every second seed, some shards start with an older format than their previous instances may have
-            // written.
-            let lags = plan.seed % 2 == 1 && (self.number + self.shards_made).is_multiple_of(2);
-            driver.set_format(if lags { wire::Format::V3 } else { wire::Formats::KNOWN.newest });
+            driver.set_format(wire::Formats::KNOWN.newest);
             self.hosts.insert(shard, driver);
         }
         self.hosts.get_mut(&shard).expect("the driver was just inserted")

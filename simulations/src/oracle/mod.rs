@@ -12,9 +12,5 @@ pub use entity_history::EntityHistory;
 pub use ledger::Ledger;
 pub use reads::ReadsNeverGoBack;
 
-/// The former name of [`EntityHistory`].
-#[deprecated(note = "renamed to `EntityHistory`")]
-pub type Line = EntityHistory;
-
 /// The description of a violated invariant or guarantee.
 pub type Violation = String;

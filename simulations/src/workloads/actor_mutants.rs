@@ -97,20 +97,10 @@ fn detects_a_retry_that_returns_the_result_of_its_own_run() {
     assert_detected_in(scripts(), Mutant::TrustOwnRun);
 }
 
-#[test]
-fn detects_a_leader_that_accepts_an_attached_turn_before_format_6() {
-    crate::cluster::formats::mixed(|| assert_detected_in(scripts(), Mutant::IgnoreLaggingLeader));
-}
-
-/// Checks the workers' bank at format 6, and while the nodes disagree about the format.
 fn assert_detected_by_workers(mutant: Mutant) {
-    let check = || {
-        let (services, mut workloads) = super::actors();
-        workloads.retain(|workload| workload.name == "workers");
-        assert_detected_in((services, workloads), mutant);
-    };
-    check();
-    crate::cluster::formats::mixed(check);
+    let (services, mut workloads) = super::actors();
+    workloads.retain(|workload| workload.name == "workers");
+    assert_detected_in((services, workloads), mutant);
 }
 
 #[test]

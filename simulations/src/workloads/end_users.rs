@@ -1,6 +1,5 @@
 //! End users share a table under the rule `owner == $user`, and all use the same request ids. Each write must take
-//! effect once, a retry must return the first reply, and no user may read or change another user's record. The table is
-//! split after one record, so that the rules are also checked across groups.
+//! effect once, a retry must return the first reply, and no user may read or change another user's record.
 
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
@@ -13,7 +12,7 @@ use services::db::*;
 use std::fmt::Debug;
 
 const USERS: [&str; 2] = ["ann", "bob"];
-const TABLE: &str = "notes";
+const TABLE: &str = "app/notes";
 
 struct User<'a> {
     client: Client,
@@ -42,15 +41,14 @@ impl User<'_> {
 
 pub async fn run(run: Run) -> Result<(), String> {
     let (client, db) = (run.client(run.account()), service());
-    must_succeed(
-        "a table",
-        client.call(ConfigureTableRequest { table: TABLE.into(), split_rows: 1, ..Default::default() }).await,
-    )?;
+    let schema = SetSchemaRequest::default().database("app".into()).tables([("notes".into(), Json(json!({})))].into());
+    must_succeed("the schema", client.call(schema).await)?;
     let own = || "owner == $user".to_string();
     let rules = SetRulesRequest::default().table(TABLE.into()).read(own()).create(own()).update(own()).delete(own());
     must_succeed("the rules", client.call(rules).await)?;
     for name in USERS {
-        let first = CreateRequest { table: TABLE.into(), id: name.into(), record: record(name, 0) };
+        let first =
+            CreateRequest { table: TABLE.into(), id: name.into(), record: record(name, 0), ..Default::default() };
         must_succeed("a record", client.call(first).await)?;
     }
     let user =
@@ -64,7 +62,12 @@ async fn use_up_limit(run: &Run, me: User<'_>) -> Result<(), String> {
     let tickets = json!({"rules": {"create": "true"}, "limits": {"create": "3/31d per user"}});
     let schema = SetSchemaRequest::default().database("desk".into()).tables([("tickets".into(), Json(tickets))].into());
     must_succeed("the schema", me.client.call(schema).await)?;
-    let create = |n| CreateRequest { table: "desk/tickets".into(), id: String::new(), record: record("cy", n) };
+    let create = |n| CreateRequest {
+        table: "desk/tickets".into(),
+        id: String::new(),
+        record: record("cy", n),
+        ..Default::default()
+    };
     for n in 0..3 {
         me.write(&format!("ticket-{n}"), create(n)).await?;
         run.pause(600).await;
@@ -84,7 +87,7 @@ fn record(owner: &str, n: i64) -> JsonObject {
 async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
     let (name, table) = (me.user.id.as_str(), || TABLE.to_string());
     for n in (1..i64::MAX).take_while(|n| *n == 1 || run.goes_on()) {
-        let create = CreateRequest { table: table(), id: String::new(), record: record(name, n) };
+        let create = CreateRequest { table: table(), id: String::new(), record: record(name, n), ..Default::default() };
         let created = me.write(&format!("create-{n}"), create).await?.id;
         let update =
             |id: &str| UpdateRequest { table: table(), id: id.into(), record: record(name, n), ..Default::default() };
@@ -93,8 +96,7 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
         if !stolen.as_ref().is_err_and(|error| error.is(&NOT_ALLOWED)) {
             return violation(format!("{name} changed the record of {other}: {stolen:?}"));
         }
-        let page =
-            must_succeed("a read", me.call(&format!("read-{n}"), ReadV3Request::default().table(table())).await)?;
+        let page = must_succeed("a read", me.call(&format!("read-{n}"), ReadRequest::default().table(table())).await)?;
         let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
         if page.records.len() != 2 || !page.records.iter().all(is_current) {
             return violation(format!(
@@ -102,7 +104,7 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
                 page.records
             ));
         }
-        me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, if_version: 0 }).await?;
+        me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, ..Default::default() }).await?;
         run.pause(600).await;
     }
     Ok(())

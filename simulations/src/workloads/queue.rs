@@ -37,7 +37,7 @@ async fn publish_and_check(run: &Run, client: &Client, seen: &Mutex<Seen>) -> Re
     let mut published = BTreeSet::new();
     while run.goes_on() || published.len() < 4 {
         let n = published.len();
-        let job = PublishV2Request::default().topic(TOPIC.into()).message(message("failures", &(n % 4).to_string()));
+        let job = PublishRequest::default().topic(TOPIC.into()).message(message("failures", &(n % 4).to_string()));
         let key = if n % 5 == 0 { "k" } else { "" };
         let job = job.key(key.into()).delay_ms(run.between(0, 1) as i64 * 700);
         published.insert(must_succeed("a job", client.call(job).await)?.id);
@@ -67,7 +67,7 @@ async fn publish_and_check(run: &Run, client: &Client, seen: &Mutex<Seen>) -> Re
 /// [`wait_for`] fail.
 async fn drained(run: &Run, client: &Client) -> Result<(), String> {
     loop {
-        let state = must_succeed("the groups", client.call(GroupsV2Request::default().topic(TOPIC.into())).await)?;
+        let state = must_succeed("the groups", client.call(GroupsRequest::default().topic(TOPIC.into())).await)?;
         if state.delayed + state.groups[0].lag == 0 || run.leapt() {
             return Ok(());
         }
@@ -89,11 +89,11 @@ async fn wait_for(run: &Run, seen: &Mutex<Seen>, jobs: &BTreeSet<String>) -> Res
 
 /// Runs a worker. It returns only if a guarantee is violated.
 async fn work(client: Client, seen: &Mutex<Seen>) -> Result<(), String> {
-    let consume = ConsumeV2Request::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(3);
+    let consume = ConsumeRequest::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(3);
     loop {
         let mut jobs = must_succeed("a stream", client.follow(consume.clone()).await)?;
         while let Some(job) = jobs.next().await {
-            let ConsumeV2Response { id, message, attempt, gap, .. } = must_succeed("the next job", job)?;
+            let ConsumeResponse { id, message, attempt, gap, .. } = must_succeed("the next job", job)?;
             if gap || attempt > MAX_ATTEMPTS {
                 return violation(format!("job {id} came after a gap ({gap}) or with too many attempts ({attempt})"));
             }
@@ -106,7 +106,7 @@ async fn work(client: Client, seen: &Mutex<Seen>) -> Result<(), String> {
                 }
                 continue;
             }
-            let nack = NackV2Request::default().topic(topic).group(group).ids(ids).attempt(attempt);
+            let nack = NackRequest::default().topic(topic).group(group).ids(ids).attempt(attempt);
             let counted = must_succeed("a Nack", client.call(nack).await)?.events == 1;
             let mut seen = lock(seen);
             if counted && !seen.is_replayed && !seen.rejected.insert((id.clone(), attempt)) {

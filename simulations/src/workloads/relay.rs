@@ -87,11 +87,11 @@ async fn publish(run: &Run, client: &Client, deliveries: &Mutex<Vec<Delivery>>) 
 
 /// Runs a worker. It returns only if a call is rejected.
 async fn work(client: Client, deliveries: &Mutex<Vec<Delivery>>) -> Result<(), String> {
-    let consume = ConsumeV2Request::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(2);
+    let consume = ConsumeRequest::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(2);
     loop {
         let mut events = must_succeed("a stream", client.follow(consume.clone()).await)?;
         while let Some(event) = events.next().await {
-            let ConsumeV2Response { id, message, attempt, .. } = must_succeed("the next event", event)?;
+            let ConsumeResponse { id, message, attempt, .. } = must_succeed("the next event", event)?;
             let n = message.0["n"].as_str().and_then(|text| text.parse().ok()).unwrap_or(u64::MAX);
             lock(deliveries).push((n, attempt));
             if attempt >= attempts_needed(n) {

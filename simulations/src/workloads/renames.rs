@@ -35,10 +35,9 @@ pub async fn run(run: Run) -> Result<(), String> {
     futures::future::try_join3(releases, count(&run, NAMES[0]), count(&run, NAMES[1])).await.map(drop)
 }
 
-async fn set_table(client: &Client, edition: i32, mut table: Value) -> Result<(), String> {
+async fn set_table(client: &Client, mut table: Value) -> Result<(), String> {
     table["topic"] = "posts".into();
-    let request =
-        typed::<SetSchemaRequest>(json!({"database": "blog", "edition": edition, "tables": {"posts": table}}));
+    let request = typed::<SetSchemaRequest>(json!({"database": "blog", "tables": {"posts": table}}));
     must_succeed("the schema", client.call(request).await).map(drop)
 }
 
@@ -47,26 +46,24 @@ async fn write(client: &Client, writes: Vec<Value>) -> Result<(), String> {
     must_succeed("a write", client.call(request).await).map(drop)
 }
 
-/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled. Every second
-/// release also changes the edition.
+/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled.
 async fn release(client: &Client, number: usize) -> Result<(), String> {
     let (old, new) = (NAMES[(number + 1) % 2], NAMES[number % 2]);
     let (dropped, filled) = (format!("with_{old}"), format!("with_{new}"));
     let query = format!("{filled} == {number} and {dropped} == null");
     let indexes = json!([{"fields": [new]}]);
     let mut table = json!({"renamed": {old: new}, "dropped": [dropped], "indexes": indexes});
-    let edition = if number % 4 < 2 { 2026 } else { 2027 };
-    if edition == 2026 {
-        table["backfill"] = json!({&filled: number});
-    } else {
-        table["schema"] = json!({"properties": {"of": {}, new: {"type": "integer"}, &filled: {"default": number}}});
-    }
-    set_table(client, edition, table).await?;
+    table["schema"] = json!({"properties": {"of": {}, new: {"type": "integer"}, &filled: {"default": number}}});
+    set_table(client, table).await?;
     let record = oldest_record(client).await?;
     if record[new] != 0 || record[&filled] != number {
         return violation(format!("after release {number}, the oldest event has the record {record}"));
     }
-    let found = must_succeed("a count", client.call(CountRequest { table: "blog/posts".into(), query }).await)?.count;
+    let found = must_succeed(
+        "a count",
+        client.call(CountRequest { table: "blog/posts".into(), query, ..Default::default() }).await,
+    )?
+    .count;
     if found as u64 != 2 * RECORDS {
         return violation(format!("release {number} has reached {found} records"));
     }
@@ -90,7 +87,7 @@ async fn count(run: &Run, name: &str) -> Result<(), String> {
         write(&client, vec![json!({"op": "update", "table": "posts", "id": id, "increment": {name: 1}})]).await?;
         total += 1;
         let query = format!("of == '{name}' and {name} > 0");
-        let request = AggregateRequest { table: "blog/posts".into(), query, field: name.into() };
+        let request = AggregateRequest { table: "blog/posts".into(), query, field: name.into(), ..Default::default() };
         let sum = must_succeed("a sum", client.call(request).await)?.sum;
         if sum as u64 != total {
             return violation(format!("{name} adds up to {sum} after {total} increments"));

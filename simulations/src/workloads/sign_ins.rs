@@ -35,7 +35,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let options = SignInOptions::default().guests(true).magic_link_urls(vec!["https://example.com/".into()]);
     let options =
         options.self_deletion(true).deletion_topic(TOPIC.into()).session_seconds(86_400).sliding_sessions(true);
-    let options = options.edition(2027).topic(CHANGES.into());
+    let options = options.topic(CHANGES.into());
     must_succeed("the options", client.call(SetSignInOptionsRequest::default().options(options)).await)?;
     for n in (0..ROUNDS_MAX).take_while(|n| *n == 0 || run.goes_on()) {
         deleted.push(visit(&client, &users, n).await?);

@@ -60,17 +60,6 @@ fn a_bank_of_actors_preserves_its_total_and_gives_retries_the_same_reply() {
 }
 
 #[test]
-fn a_call_of_an_actor_runs_once_whichever_formats_its_attempts_meet() {
-    let (services, workloads) = super::actors();
-    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 2 } {
-        let run = || run_with(Plan::of(seed), Trace::default(), &services, &workloads);
-        if let Err(why) = crate::cluster::formats::mixed(run) {
-            panic!("seed {seed}: {why}");
-        }
-    }
-}
-
-#[test]
 fn workflows_end_and_their_steps_take_effect_once() {
     let (services, workloads) = super::workflows();
     // With seed 6, a node whose clock is a day ahead runs a turn.

@@ -11,7 +11,7 @@ use sdk::Json;
 use serde_json::json;
 use service_support_guest::gateway::Context;
 use services::wallet;
-use services::workflow::{CancelV2Request, RetryAllRequest, SignalRequest, StartRequest};
+use services::workflow::{CancelRequest, RetryAllRequest, SignalRequest, StartRequest};
 use services::workflow::{StatusRequest, StatusResponse, UpgradeRequest};
 
 pub async fn run(run: Run) -> Result<(), String> {
@@ -60,7 +60,7 @@ async fn book(run: &Run, client: &Client, customer: &str) -> Result<Vec<String>,
         }
         run.pause(2000).await;
         if run.between(0, 2) == 0 {
-            let cancel = CancelV2Request::default().name(NAME.into()).id(id.clone()).undo(true).context(context());
+            let cancel = CancelRequest::default().name(NAME.into()).id(id.clone()).undo(true).context(context());
             unless_finished("a cancellation", client.call(cancel).await)?;
         }
         trips.push(id);

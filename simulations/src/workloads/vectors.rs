@@ -8,7 +8,7 @@ use sdk::provider::PROVIDER_FAILED;
 use sdk::{Cx, Service};
 use serde_json::json;
 use services::ai::{EmbedRequest, EmbedResponse};
-use services::db::{DescribeDatabaseRequest, SearchV2Request, SetSchemaRequest, TransactRequest};
+use services::db::{DescribeDatabaseRequest, SearchRequest, SetSchemaRequest, TransactRequest};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -73,7 +73,7 @@ pub async fn run(run: Run) -> Result<(), String> {
 
 async fn check_searches(client: &Client, latest: &BTreeMap<String, u16>) -> Result<(), String> {
     for (id, number) in latest {
-        let request = typed::<SearchV2Request>(json!({"table": "desk/passages", "near": vector_of(*number)}));
+        let request = typed::<SearchRequest>(json!({"table": "desk/passages", "near": vector_of(*number)}));
         let found = must_succeed("a search", client.call(request).await)?;
         let nearest = found.records.first().and_then(|record| record.0.get("id")?.as_str());
         if found.records.len() != latest.len() || nearest != Some(id.as_str()) || found.scores[0] < 0.99 {

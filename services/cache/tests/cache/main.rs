@@ -337,7 +337,7 @@ fn the_stored_layout_of_rows_is_unchanged() {
 #[test]
 fn the_ttl_of_an_increment_applies_only_to_a_new_counter() {
     let cache = cache();
-    let count = |ttl| cache.call(IncrementV2Request::default().key("k".into()).value(1).ttl(ttl)).unwrap().value;
+    let count = |ttl| cache.call(IncrementRequest::default().key("k".into()).value(1).ttl(ttl)).unwrap().value;
     assert_eq!([count(0), count(60)], [1, 2]);
     cache.advance(secs(60));
     assert_eq!(count(60), 3);

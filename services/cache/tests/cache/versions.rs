@@ -100,7 +100,7 @@ fn versions_work_as_fencing_tokens_for_a_lock() {
     assert!(second > prolonged, "a newer holder has a greater token");
     assert!(prolong(prolonged).unwrap_err().is(&OTHER_VERSION), "the previous holder's token must be refused");
 
-    let release = |token: i64| cache.call(DeleteV2Request::default().key("lock".into()).if_version(token));
+    let release = |token: i64| cache.call(DeleteRequest::default().key("lock".into()).if_version(token));
     assert!(release(prolonged).unwrap_err().is(&OTHER_VERSION));
     assert!(take("cat").unwrap_err().is(&NOT_ABSENT), "the previous holder must not release the next one's lock");
     release(second).unwrap();

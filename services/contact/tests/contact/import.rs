@@ -8,11 +8,11 @@ use service_contact::internals::{commands::FIELDS, fields::values, service};
 use service_contact::*;
 use service_support_common::records::testing::refused;
 
-fn request(content: &str) -> ImportV2Request {
-    ImportV2Request::default().content(content.into())
+fn request(content: &str) -> ImportRequest {
+    ImportRequest::default().content(content.into())
 }
 
-fn import(request: ImportV2Request) -> (Vec<String>, ImportV2Response) {
+fn import(request: ImportRequest) -> (Vec<String>, ImportResponse) {
     let on = Sandbox::new(service());
     let response = on.call(request).unwrap();
     let summary = |id: &String| {
@@ -149,7 +149,7 @@ fn bad_cards_and_rows_are_skipped_and_reported() {
         (cards.concat(), vec![(2, 5, no_name), (3, 10, "BEGIN:VCARD and"), (4, 11, "END:VCARD is missing")]),
         ("name,note\r\nA,\r\n\r\n,\"x\r\ny\"\r\nC,1,2\r\nB,".into(), vec![(2, 4, no_name), (3, 6, extra)]),
     ] {
-        let (contacts, ImportV2Response { skipped, .. }) = import(request(&content));
+        let (contacts, ImportResponse { skipped, .. }) = import(request(&content));
         assert_eq!((contacts, skipped.len()), (vec!["A".to_string(), "B".into()], want.len()));
         for (skipped, (number, line, reason)) in skipped.iter().zip(want) {
             assert!(
@@ -166,7 +166,7 @@ fn bad_cards_and_rows_are_skipped_and_reported() {
 #[test]
 fn properties_that_are_not_stored_in_a_field_get_a_warning() {
     let lines = format!("FN:A\nORG:B\nPHOTO;ENCODING=b:AAAA\nUID:1\nTEL;PREF=1:2\nX-BIG:{}", "a".repeat(20_000));
-    let (_, ImportV2Response { warnings, .. }) = import(request(&card("3.0", &lines).repeat(2)));
+    let (_, ImportResponse { warnings, .. }) = import(request(&card("3.0", &lines).repeat(2)));
     let reported: Vec<_> = warnings.iter().map(|it| (it.property.as_str(), it.count, it.line)).collect();
     assert_eq!(reported, ["ORG", "PHOTO", "TEL;PREF", "UID", "X-BIG"].map(|property| (property, 2, 1)));
     assert_eq!((&*warnings[0].message, &*warnings[4].message), (IN_NOTE, NO_ROOM));
@@ -200,14 +200,6 @@ fn an_address_book_with_photos_is_imported_in_one_call() {
     );
     let last = on.call_json("Read", json!({"id": response["ids"][9_999]})).unwrap();
     assert_eq!(last["contact"]["name"], "Guest 9999");
-}
-
-#[test]
-fn during_an_upgrade_the_first_version_of_import_reads_the_same_files() {
-    let on = Sandbox::new(service());
-    on.set_format(sdk::Format::V3);
-    let response = on.call_json("Import", json!({"content": "Name;Email\nA;a@example.org"})).unwrap();
-    assert!(response["ids"][0].is_string() && response.get("skipped").is_none(), "{response}");
 }
 
 #[test]

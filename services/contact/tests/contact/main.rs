@@ -200,7 +200,7 @@ proptest! {
         let contact = commands::draft(request.clone()).unwrap();
         let card = vcard::write(&contact);
         prop_assert!(card.lines().all(|line| line.len() <= 75));
-        let read = |content| service_contact::internals::import::read(&ImportV2Request::default().content(content)).unwrap().into_parts().0;
+        let read = |content| service_contact::internals::import::read(&ImportRequest::default().content(content)).unwrap().into_parts().0;
         prop_assert_eq!(read(card), vec![request.clone()]);
         prop_assert_eq!(read(csv::write(&[contact])), vec![request]);
     }

@@ -1,7 +1,6 @@
 //! Tests of how a callback's reply affects a run and its history.
 
 use super::*;
-use sdk::Format;
 use sdk::fetch::FORBIDDEN_ADDRESS;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -82,20 +81,21 @@ fn a_retry_waits_as_long_as_the_callback_asks() {
 }
 
 #[test]
-fn during_an_upgrade_only_what_old_nodes_understand_is_written() {
+fn a_run_that_was_stored_in_format_3_is_retried_and_ends() {
     let world = World::new();
-    world.on.set_format(Format::V3);
-    for interval in ["0 0 L * *", "0 0 * * MON#2", "0 0 0 * * *"] {
-        assert_eq!(world.schedule("b", interval).unwrap_err().reason, "upgrade_pending");
-    }
     world.schedule("a", "@hourly").unwrap();
     world.answer(408);
-    world.on.advance(HOUR);
-    assert!(world.on.view("a", |view| sdk::Read::get(view, &rows::ACTIVE_RUN).unwrap().is_none()));
-    // The run that began in format 3 ends in format 4.
-    world.on.set_format(Format::V4);
+    let start = |tx: &mut sdk::Tx| {
+        let job = rows::StoredJob { runs: 1, ..sdk::Read::get(tx, &rows::JOB)?.unwrap() };
+        tx.put(&rows::JOB, &job)?;
+        tx.put_at(&rows::RUNS, &1, &rows::StoredRun::default())?;
+        let call = DeliverRequest { id: "a".into(), run: 1, callback: job.callback, ..Default::default() };
+        tx.start("call", call, sdk::Retry::after(&[5 * SECOND]))?.or_parked();
+        Ok(())
+    };
+    world.on.change("a", start).unwrap();
+    world.on.advance(SECOND);
     world.answer(200);
     world.on.advance(5 * SECOND);
-    assert_eq!(world.runs("a"), [run("done", 3600, 2)]);
-    assert_eq!(world.schedule("b", "0 0 L * *").unwrap().job.next, "1970-01-31T00:00:00Z");
+    assert_eq!(world.runs("a"), [run("done", 0, 2)]);
 }

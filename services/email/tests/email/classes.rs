@@ -1,8 +1,8 @@
 //! Tests of the classes of mail: their allowances, headers and sender addresses.
 
 use super::*;
+use sdk::Fetched;
 use sdk::provider::ALLOWANCE_USED;
-use sdk::{Fetched, Format};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -86,8 +86,6 @@ fn an_unsubscribe_url_that_cannot_be_used_is_refused() {
     for request in malformed.map(with).into_iter().chain(copied) {
         assert!(on.call(request.clone()).unwrap_err().is(&BAD_HEADER), "{}", request.unsubscribe_url);
     }
-    on.set_format(Format::V6);
-    assert!(on.call(with(URL)).unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
     assert_eq!(smtp.count(), 0);
 }
 

@@ -135,13 +135,11 @@ fn recipients_are_accepted_as_people_write_them_and_keep_their_names() {
 }
 
 #[test]
-fn a_display_name_does_not_bypass_suppression_and_is_dropped_before_format_5() {
+fn a_display_name_does_not_bypass_suppression() {
     let (on, named) = (sandbox(Fallback::Outbox), || mail().to("Ana <ana@example.com>".into()));
     on.call(named()).unwrap();
-    on.set_format(sdk::Format::V4);
-    on.call(named()).unwrap();
     let mails = on.call(OutboxRequest::default().to("ana@example.com".into())).unwrap().mails;
-    assert_eq!(mails.iter().map(|mail| &mail.to).collect::<Vec<_>>(), ["ana@example.com", "Ana <ana@example.com>"]);
+    assert_eq!(mails.iter().map(|mail| &mail.to).collect::<Vec<_>>(), ["Ana <ana@example.com>"]);
     on.call(SuppressRequest::default().address("ana@example.com".into())).unwrap();
     assert!(on.call(named()).unwrap_err().is(&SUPPRESSED));
 }

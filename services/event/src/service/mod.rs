@@ -3,7 +3,7 @@
 mod causes;
 pub mod consume;
 mod dead;
-mod delayed;
+pub mod delayed;
 mod delays;
 mod examples;
 pub mod groups;

@@ -2,8 +2,8 @@
 
 use super::retries::group;
 use super::*;
-use sdk::{Format, Service};
-use service_event::internals::{consume, offers, publish, share, without_endpoints};
+use sdk::Service;
+use service_event::internals::{consume, delayed, offers, share, without_endpoints};
 use std::cell::Cell;
 
 const RELAYED: u32 = 100;
@@ -28,12 +28,11 @@ fn query<T>(reply: T) -> T {
 fn counted() -> Service {
     service_support_common::test_limits::lower();
     without_endpoints()
-        .stream(consume::consume::<ConsumeResponse>)
-        .command(|tx, req: PublishRequest| command(publish::publish(tx, req)))
+        .stream(consume::consume)
+        .command(|tx, req: PublishRequest| command(delayed::publish(tx, req)))
         .command(|tx, req: AckRequest| command(share::ack(tx, req)))
         .command(|tx, req: JoinRequest| command(share::join(tx, req)))
         .command(|tx, req: NextRequest| command(share::next(tx, req)))
-        .command(|tx, req: NextV2Request| command(share::next_v2(tx, req)))
         .command(|tx, req: LateRequest| command(share::late(tx, req)))
         .command(|tx, req: LeaveRequest| command(share::leave(tx, req)))
         .query(|view, req: StateRequest| query(share::state(view, req)))
@@ -42,9 +41,8 @@ fn counted() -> Service {
 
 /// Publishes, consumes and acknowledges events one at a time, with a pause before each. Returns the numbers of commands
 /// and queries.
-fn cost(format: Format, pause: Duration) -> (u32, u32) {
+fn cost(pause: Duration) -> (u32, u32) {
     let events = Sandbox::new(counted());
-    events.set_format(format);
     events.advance(DAY);
     publish(&events, "creates the topic");
     events.meanwhile(|_| COUNTS.set((0, 0)));
@@ -67,13 +65,12 @@ fn cost(format: Format, pause: Duration) -> (u32, u32) {
 }
 
 #[test]
-fn an_event_takes_two_commits_with_offers_and_three_without() {
-    assert_eq!(cost(Format::V3, Duration::ZERO), (3 * RELAYED, 3 * RELAYED));
-    assert_eq!(cost(Format::V4, Duration::ZERO), (2 * RELAYED, 3 * RELAYED));
+fn an_event_takes_two_commits() {
+    assert_eq!(cost(Duration::ZERO), (2 * RELAYED, 3 * RELAYED));
 }
 
 #[test]
 fn a_consumer_that_reads_offers_renews_its_lease_every_five_seconds() {
-    let (commands, _) = cost(Format::V4, Duration::from_millis(250));
+    let (commands, _) = cost(Duration::from_millis(250));
     assert_eq!(commands, 2 * RELAYED + 5);
 }

@@ -3,8 +3,8 @@
 use super::retries::MS;
 use super::*;
 
-fn delayed(value: &str, delay_ms: i64) -> PublishV2Request {
-    PublishV2Request::default().topic(topic()).message(message("v", value)).delay_ms(delay_ms)
+fn delayed(value: &str, delay_ms: i64) -> PublishRequest {
+    PublishRequest::default().topic(topic()).message(message("v", value)).delay_ms(delay_ms)
 }
 
 fn stored(events: &Sandbox) -> Vec<ConsumeResponse> {
@@ -26,7 +26,7 @@ fn delayed_events_enter_the_topic_when_due_and_keep_the_ids_that_publish_returne
     let [d, e, c, a, b, f] = requests.map(|request| events.call(request).unwrap().id);
     for (ms, expected, waiting) in [(9, "ab", 4), (1, "abc", 3), (9, "abc", 3), (1, "abcde", 1)] {
         events.advance(MS * ms);
-        let counted = events.call(GroupsV2Request::default().topic(topic())).unwrap().delayed;
+        let counted = events.call(GroupsRequest::default().topic(topic())).unwrap().delayed;
         assert_eq!((values(&stored(&events)), counted), (expected.into(), waiting));
     }
     assert!(stored(&events).into_iter().map(|event| event.id).eq([a, b, c, d, e]));
@@ -63,7 +63,7 @@ fn a_stream_resumes_after_any_event_although_delayed_ones_were_appended_late() {
 fn a_large_batch_keeps_its_order() {
     let events = events();
     let news = (0..1000).map(|n| News { message: message("v", &n.to_string()), key: String::new() }).collect();
-    let ids = events.call(PublishBatchV2Request::default().topic(topic()).events(news).delay_ms(5)).unwrap().ids;
+    let ids = events.call(PublishBatchRequest::default().topic(topic()).events(news).delay_ms(5)).unwrap().ids;
     assert_eq!(stored(&events), []);
     events.advance(MS * 5);
     assert!(stored(&events).into_iter().map(|event| event.id).eq(ids));

@@ -198,8 +198,8 @@ fn each_event_gets_the_full_ack_wait_and_a_timeout_fails_only_the_oldest_event()
 #[test]
 fn an_unacknowledged_event_becomes_a_dead_letter_after_five_attempts() {
     let events = events();
-    // Use format 3, which has no back-off. The `retries` module tests the back-off of format 4.
-    events.set_format(sdk::Format::V3);
+    // The `retries` module tests the back-off.
+    events.call(ConfigureGroupRequest::default().topic(topic()).group(group()).backoff_ms(Some(0))).unwrap();
     let id = publish(&events, "a");
     let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
     let word = |ids: &str| AckRequest { topic: topic(), group: group(), ids: vec![ids.into()] };

@@ -268,7 +268,6 @@ fn read_as_group(events: &Sandbox) -> String {
 fn a_group_that_connects_daily_keeps_its_position_through_quiet_weeks() {
     for quiet_days in 0..30 {
         let events = events();
-        events.set_format(sdk::Format::V6);
         publish(&events, "a");
         for _ in 0..=quiet_days {
             assert_eq!(read_as_group(&events), "");
@@ -276,9 +275,6 @@ fn a_group_that_connects_daily_keeps_its_position_through_quiet_weeks() {
         }
         publish(&events, "b");
         assert_eq!(read_as_group(&events), "b", "after {quiet_days} days");
-        (0..30).for_each(|_| events.advance(DAY));
-        events.sweep().unwrap();
-        assert_eq!(events.row_count(), 0);
     }
 }
 

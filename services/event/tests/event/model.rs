@@ -40,7 +40,7 @@ struct Model {
 
 impl Model {
     fn publish(&mut self, key: &'static str, delay_ms: u64) {
-        let request = PublishV2Request::default().topic(topic()).key(key.into()).delay_ms(delay_ms as i64);
+        let request = PublishRequest::default().topic(topic()).key(key.into()).delay_ms(delay_ms as i64);
         let phase = if delay_ms == 0 { Phase::Ready } else { Phase::Delayed(self.now + delay_ms) };
         self.jobs.push(Job { id: self.events.call(request).unwrap().id, key, phase, failures: 0 });
     }
@@ -66,8 +66,8 @@ impl Model {
             ack_wait: (ACK_WAIT_MS / 1000) as u32,
             ..Default::default()
         };
-        let given = self.events.call(NextV2Request::default().topic(topic()).next(next)).unwrap();
-        let got = given.next.events.first().map(|event| (&event.id, given.attempts[0]));
+        let given = self.events.call(next).unwrap();
+        let got = given.events.first().map(|event| (&event.id, given.attempts[0]));
         assert_eq!(got, expected.map(|n| (&self.jobs[n].id, self.jobs[n].failures + 1)), "{:#?}", self.jobs);
         if let Some(n) = expected {
             self.jobs[n].phase = Phase::Held(member, self.now + ACK_WAIT_MS);
@@ -86,7 +86,7 @@ impl Model {
     }
 
     fn nack(&mut self, n: usize, delay_ms: Option<u64>) {
-        let request = NackV2Request::default().topic(topic()).group(group()).ids(vec![self.jobs[n].id.clone()]);
+        let request = NackRequest::default().topic(topic()).group(group()).ids(vec![self.jobs[n].id.clone()]);
         let counted = self.events.call(request.delay_ms(delay_ms.map(|ms| ms as i32))).unwrap().events;
         let is_held = matches!(self.jobs[n].phase, Phase::Held(..));
         assert_eq!(counted, i32::from(is_held));

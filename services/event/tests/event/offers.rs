@@ -3,7 +3,6 @@
 use super::retries::{MS, configure, dead_letters, group, state, take};
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
-use sdk::Format;
 use service_event::internals::groups::LEASE;
 use service_event::internals::offers::{RECIPIENTS, RECIPIENTS_MAX};
 use std::collections::BTreeMap;
@@ -33,15 +32,11 @@ impl Consumer {
         consumer
     }
 
-    fn ask(&mut self, want: u32) -> Vec<ConsumeResponse> {
+    fn ask(&mut self, want: u32) -> Vec<TopicEvent> {
         let OfferRequest { topic, group, member, .. } = self.waiting.clone();
         let (done, ack_wait) = (std::mem::take(&mut self.done), ACK_WAIT.as_secs() as u32);
-        let next = NextRequest { topic: topic.clone(), group, member, done, held: vec![], want, ack_wait };
-        let reply = self
-            .events
-            .call(NextV2Request::default().topic(topic).next(next).reads_offers(true).prefetch(0))
-            .unwrap()
-            .next;
+        let next = NextRequest { topic, group, member, done, want, ack_wait, reads_offers: true, ..Default::default() };
+        let reply = self.events.call(next).unwrap();
         (self.waiting.next, self.waiting.freed, self.done) = (reply.state.next, reply.state.freed, reply.seqs);
         reply.events
     }
@@ -228,10 +223,9 @@ fn a_stream_sends_new_retried_and_batched_events_in_order_and_records_their_rece
 }
 
 #[test]
-fn a_consumer_gets_offers_only_in_format_4_and_with_manual_acknowledgement() {
-    for (format, manual_ack, expected) in [(Format::V3, true, 0), (Format::V4, false, 0), (Format::V4, true, 1)] {
+fn a_consumer_gets_offers_only_with_manual_acknowledgement() {
+    for (manual_ack, expected) in [(false, 0), (true, 1)] {
         let events = events();
-        events.set_format(format);
         events.meanwhile(move |events| assert_eq!(recipients(events), expected));
         events.meanwhile(|events| drop(publish(events, "a")));
         assert_eq!(values(&consume(&events, ConsumeRequest { manual_ack, ..worker() }).unwrap()), "a");

@@ -1,4 +1,4 @@
-//! Tests of the triggers of edition 2027, which outlast an outage. The test plays the function.
+//! Tests of the triggers of functions, which outlast an outage. The test plays the function.
 
 use super::retries::dead_letters;
 use super::triggers::{leave, next, replay, reservation, settle};
@@ -9,7 +9,7 @@ use service_event::trigger::*;
 const HOUR: Duration = Duration::from_secs(3600);
 
 fn subscription() -> SubscribeRequest {
-    SubscribeRequest::default().topic(topic()).consumer("function:pay".into()).outlasts_outages(true)
+    SubscribeRequest::default().topic(topic()).consumer("function:pay".into())
 }
 
 fn subscribed() -> Sandbox {
@@ -33,11 +33,11 @@ fn take(events: &Sandbox) -> Option<Delivery> {
 }
 
 fn group(events: &Sandbox) -> GroupState {
-    events.call(GroupsV2Request::default().topic(topic()).triggers(true)).unwrap().groups.remove(0)
+    events.call(GroupsRequest::default().topic(topic()).triggers(true)).unwrap().groups.remove(0)
 }
 
 #[test]
-fn the_attempts_depend_on_the_edition_the_settings_and_the_kind_of_failure() {
+fn the_attempts_depend_on_the_settings_and_the_kind_of_failure() {
     let failure = || SettleRequest::default().topic(topic()).error(Some("no".into()));
     let eight = || subscription().settings(TriggerSettings::default().max_attempts(8));
     for (subscription, failure, attempts) in [
@@ -45,8 +45,7 @@ fn the_attempts_depend_on_the_edition_the_settings_and_the_kind_of_failure() {
         (subscription(), failure().is_refusal(true), 5),
         (subscription(), failure().is_final(true), 1),
         (eight(), failure().is_refusal(true), 8),
-        (subscription().outlasts_outages(false), failure(), 5),
-        (eight().outlasts_outages(false), failure().is_final(true), 1),
+        (eight(), failure().is_final(true), 1),
     ] {
         let events = events();
         events.call(subscription).unwrap();
@@ -157,7 +156,7 @@ fn discarding_skips_the_events_since_a_rollback_and_keeps_the_dead_letters() {
 fn the_delayed_events_of_a_removed_trigger_become_its_dead_letters() {
     for (days, resumes) in [(1, false), (1, true), (40, false)] {
         let events = subscribed();
-        let delayed = || PublishV2Request::default().topic(topic()).delay_ms((DAY * days).as_millis() as i64);
+        let delayed = || PublishRequest::default().topic(topic()).delay_ms((DAY * days).as_millis() as i64);
         let before = events.call(delayed()).unwrap().id;
         leave(&events, "pay");
         let after = events.call(delayed()).unwrap().id;
@@ -181,7 +180,7 @@ fn the_delayed_events_of_a_removed_trigger_become_its_dead_letters() {
 #[test]
 fn a_trigger_that_resumes_does_not_get_a_delayed_event_whose_letter_was_deleted() {
     let events = subscribed();
-    events.call(PublishV2Request::default().topic(topic()).delay_ms(1000 * 600)).unwrap();
+    events.call(PublishRequest::default().topic(topic()).delay_ms(1000 * 600)).unwrap();
     leave(&events, "pay");
     events.advance(HOUR);
     assert_eq!(dead_letters(&events).len(), 1);

@@ -2,14 +2,11 @@
 
 use super::retries::{MS, group};
 use super::*;
-use sdk::Format;
 
 const ONE_DAY: Duration = Duration::from_secs(86_400);
 
-fn take(events: &Sandbox, group: &str) -> Vec<ConsumeV2Response> {
-    events
-        .items(ConsumeV2Request::default().topic(topic()).group(group.into()).manual_ack(true).offset(Time(1)))
-        .unwrap()
+fn take(events: &Sandbox, group: &str) -> Vec<ConsumeResponse> {
+    events.items(ConsumeRequest::default().topic(topic()).group(group.into()).manual_ack(true).offset(Time(1))).unwrap()
 }
 
 fn write_under(events: &Sandbox, id: &str) {
@@ -23,9 +20,9 @@ fn write_under(events: &Sandbox, id: &str) {
     assert!(matches!(polled, std::task::Poll::Ready(Ok(_))));
 }
 
-fn give_up(events: &Sandbox, jobs: &[ConsumeV2Response]) {
+fn give_up(events: &Sandbox, jobs: &[ConsumeResponse]) {
     let ids = jobs.iter().map(|job| job.id.clone()).collect();
-    events.call(NackV2Request::default().topic(topic()).group(group()).ids(ids).give_up(true)).unwrap();
+    events.call(NackRequest::default().topic(topic()).group(group()).ids(ids).give_up(true)).unwrap();
 }
 
 /// Replays all dead letters, and returns those that are reported.
@@ -50,24 +47,16 @@ fn a_delivery_has_one_request_id_for_each_event_and_group() {
 
 #[test]
 fn a_late_replay_is_reported_unless_the_worker_has_used_the_request_id_of_its_delivery() {
-    let cases = [
-        (Format::V7, ONE_DAY - MS, 0),
-        (Format::V7, ONE_DAY, 1),
-        (Format::V7, 30 * ONE_DAY - MS, 1),
-        (Format::V6, ONE_DAY - MS, 0),
-        (Format::V6, ONE_DAY, 2),
-    ];
-    for (format, age, reported) in cases {
+    let cases = [(ONE_DAY - MS, 0), (ONE_DAY, 1), (30 * ONE_DAY - MS, 1)];
+    for (age, reported) in cases {
         let events = events();
-        events.set_format(format);
         let ids = [publish(&events, "a"), publish(&events, "b")];
         let jobs = take(&events, "g");
         write_under(&events, &jobs[0].id);
         write_under(&events, &format!("{}:receipt", jobs[1].request_id));
         give_up(&events, &jobs);
-        events.set_format(Format::V7);
         events.advance(age);
-        assert_eq!(replay(&events), ids[..reported], "{format:?} after {age:?}");
+        assert_eq!(replay(&events), ids[..reported], "after {age:?}");
     }
 }
 

@@ -1,7 +1,6 @@
 //! Tests of back-off, attempt numbers and dead letters.
 
 use super::*;
-use sdk::Format;
 use serde_json::json;
 
 pub const MS: Duration = Duration::from_millis(1);
@@ -20,18 +19,18 @@ pub fn configure(events: &Sandbox, max_attempts: i32, backoff_ms: i32, max_backo
     events.call(request).unwrap();
 }
 
-fn worker() -> ConsumeV2Request {
-    ConsumeV2Request::default().topic(topic()).group(group()).manual_ack(true).offset(Time(1))
+fn worker() -> ConsumeRequest {
+    ConsumeRequest::default().topic(topic()).group(group()).manual_ack(true).offset(Time(1))
 }
 
 /// Takes the events that are ready in the group, and returns each event's value and attempt number, such as `a1 b2`.
 pub fn take(events: &Sandbox) -> String {
-    let show = |event: &ConsumeV2Response| format!("{}{}", event.message.0["v"].as_str().unwrap(), event.attempt);
+    let show = |event: &ConsumeResponse| format!("{}{}", event.message.0["v"].as_str().unwrap(), event.attempt);
     events.items(worker()).unwrap().iter().map(show).collect::<Vec<_>>().join(" ")
 }
 
-fn rejection(id: &str) -> NackV2Request {
-    NackV2Request::default().topic(topic()).group(group()).ids(vec![id.into()])
+fn rejection(id: &str) -> NackRequest {
+    NackRequest::default().topic(topic()).group(group()).ids(vec![id.into()])
 }
 
 fn nack(events: &Sandbox, id: &str) -> i32 {
@@ -43,7 +42,7 @@ fn ack(events: &Sandbox, id: &str) -> i32 {
 }
 
 pub fn state(events: &Sandbox) -> GroupState {
-    events.call(GroupsV2Request::default().topic(topic())).unwrap().groups.remove(0)
+    events.call(GroupsRequest::default().topic(topic())).unwrap().groups.remove(0)
 }
 
 pub fn dead_letters(events: &Sandbox) -> Vec<DeadLetter> {
@@ -176,7 +175,7 @@ fn retries_and_dead_letters_outlive_the_topics_retention_and_are_then_cleaned_up
     }
     ack(&events, &waits);
     assert!(events.call(TopicsRequest::default()).unwrap().topics.is_empty());
-    assert_eq!(events.call(TopicsV2Request::default().include_empty(true)).unwrap().topics[0].name, topic());
+    assert_eq!(events.call(TopicsRequest::default().include_empty(true)).unwrap().topics[0].name, topic());
     events.advance(DAY * 16 - MS);
     events.call(ReplayDeadLettersRequest::default().topic(topic()).group(group()).ids(vec![dead.clone()])).unwrap();
     assert_eq!((take(&events), ack(&events, &dead)), ("a1".into(), 1));
@@ -226,43 +225,6 @@ fn a_group_starts_when_it_is_configured_unless_its_first_consumer_gives_an_offse
         let changed = events.call(changed).unwrap();
         assert_eq!((changed.max_attempts, changed.backoff_ms), (9, 10));
     }
-}
-
-#[test]
-fn failed_attempts_in_format_3_write_no_format_4_rows_and_still_count_after_the_upgrade() {
-    let events = events();
-    events.set_format(Format::V3);
-    let id = publish(&events, "a");
-    let consume = || {
-        events.call_json("Consume", json!({"topic": "user", "group": "g", "manual_ack": true, "after": "", "offset": "2000-01-01T00:00:00Z"})).unwrap()
-    };
-    let nack = json!({"topic": "user", "group": "g", "ids": [id]});
-    for _ in 0..2 {
-        assert_eq!(
-            (&consume()[0]["id"], events.call_json("Nack", nack.clone()).unwrap()),
-            (&json!(id), json!({"events": 1}))
-        );
-    }
-    let tables = ["queues", "waiting", "copies", "retry/", "keep/"].map(|name| sdk::hex(name.as_bytes()));
-    assert!(events.dump().iter().all(|row| tables.iter().all(|name| !row.contains(name))));
-    let delayed = events.call_json("Publish", json!({"topic": "user", "delay_ms": 1}));
-    assert_eq!(delayed.unwrap_err().reason, "upgrade_pending");
-    events.set_format(Format::V4);
-    assert_eq!(consume()[0]["attempt"], 3);
-    events.call_json("Nack", nack).unwrap();
-    comes_after(&events, 4000, "a4");
-}
-
-#[test]
-fn a_new_leader_that_is_unaware_of_format_4_still_applies_the_groups_settings() {
-    let events = events();
-    configure(&events, 1, 0, 0);
-    let id = publish(&events, "a");
-    take(&events);
-    events.set_format(Format::V3);
-    events.call(NackRequest { topic: topic(), group: group(), ids: vec![id] }).unwrap();
-    events.set_format(Format::V4);
-    assert_eq!(dead_letters(&events).len(), 1);
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn every_name_is_free_for_ordinary_groups() {
         publish(&events, "a");
         let ordinary = ConsumeRequest { group: name.clone(), ..Default::default() };
         assert_eq!(values(&consume(&events, ordinary).unwrap()), "a");
-        let groups = events.call(GroupsV2Request::default().topic(topic()).triggers(true)).unwrap().groups;
+        let groups = events.call(GroupsRequest::default().topic(topic()).triggers(true)).unwrap().groups;
         assert_eq!(Vec::from_iter(groups.iter().map(|group| group.name.as_str())), [name.as_str(), "function:pay"]);
         events.call(DeleteGroupRequest::default().topic(topic()).group(name)).unwrap();
         assert_eq!(drain(&events, "pay"), "a");
@@ -83,7 +83,7 @@ fn a_backlog_beyond_the_size_limit_waits_for_a_rollback_or_a_replay() {
         }
         leave(&events, "pay");
         events.advance(DAY);
-        let first = || events.call(GroupsV2Request::default().topic(topic()).triggers(true)).unwrap().groups.remove(0);
+        let first = || events.call(GroupsRequest::default().topic(topic()).triggers(true)).unwrap().groups.remove(0);
         assert_eq!((first().dead_letters, first().lag, first().lost), (2048, 52, 0));
         events.call(reservation(name).resume(true)).unwrap();
         join(&events, name, "");
@@ -220,7 +220,7 @@ fn a_conversion_after_an_import_returns_to_the_imported_position() {
 #[test]
 fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
     for seed in 0..120 {
-        // In half of the runs, events have keys, and most consumers let them overtake those of other keys.
+        // In half of the runs, events have keys.
         let has_keys = seed >= 60;
         let (events, mut random) = (events(), StdRng::seed_from_u64(seed));
         let (mut name, mut group) = ("f".to_string(), "f".to_string());
@@ -230,7 +230,7 @@ fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
                 events.call(replay(&letter.group).to(format!("function:{to}"))).unwrap();
             }
         };
-        let mut member = subscription(&events, &name, "").outlasts_outages(has_keys);
+        let mut member = subscription(&events, &name, "");
         events.call(member.clone()).unwrap();
         for step in 0..40 {
             if has_keys {
@@ -251,7 +251,6 @@ fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
                         _ => {}
                     }
                     member = subscription(&events, &name, if group == name { "" } else { &group });
-                    member.outlasts_outages = has_keys && random.random_bool(0.8);
                     events.call(member.clone()).unwrap();
                     leave(&events, &old);
                 }

@@ -75,16 +75,6 @@ fn nothing_expires_in_the_grace_after_a_step_of_the_clock() {
 }
 
 #[test]
-fn format_6_makes_no_such_dead_letters() {
-    let events = events();
-    events.set_format(sdk::Format::V6);
-    configure(&events, 1, 1, 1);
-    publish(&events, "a");
-    events.advance(DAY * 8);
-    assert_eq!((dead_letters(&events), state(&events).lost), (vec![], 0));
-}
-
-#[test]
 fn groups_without_settings_share_one_size_limit_until_they_are_no_longer_read() {
     let events = events();
     for group in ["g", "h"] {
@@ -135,6 +125,6 @@ fn a_replay_survives_a_trim_that_comes_before_the_renewal_of_its_copy() {
     assert_eq!((dead_letters(&events).len(), events.reconcile().unwrap().len()), (1, 1));
     assert_eq!(dead_letters(&events), []);
     events.advance(MS);
-    let taken = events.items(ConsumeV2Request::default().topic(topic()).group(group()).manual_ack(true)).unwrap();
+    let taken = events.items(ConsumeRequest::default().topic(topic()).group(group()).manual_ack(true)).unwrap();
     assert_eq!(Vec::from_iter(taken.into_iter().map(|event| event.message)), [message("v", "a"), message("v", "b")]);
 }

@@ -2,13 +2,12 @@
 
 use super::retries::{MS, configure, group, state, take};
 use super::*;
-use sdk::Format;
 use service_event::internals::groups::LEASE;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn worker(prefetch: i32) -> ConsumeV2Request {
-    ConsumeV2Request::default().topic(topic()).group(group()).manual_ack(true).prefetch(prefetch)
+fn worker(prefetch: i32) -> ConsumeRequest {
+    ConsumeRequest::default().topic(topic()).group(group()).manual_ack(true).prefetch(prefetch)
 }
 
 fn queue(values: &[&str]) -> (Sandbox, Vec<String>) {
@@ -18,7 +17,7 @@ fn queue(values: &[&str]) -> (Sandbox, Vec<String>) {
     (events, ids)
 }
 
-fn received(events: &Sandbox, request: ConsumeV2Request) -> String {
+fn received(events: &Sandbox, request: ConsumeRequest) -> String {
     events.items(request).unwrap().iter().map(|event| event.message.0["v"].as_str().unwrap()).collect()
 }
 
@@ -42,7 +41,7 @@ fn a_worker_at_its_prefetch_limit_gets_the_next_job_right_after_an_ack_or_nack()
     let (first, second) = (ids[0].clone(), ids[1].clone());
     events.meanwhile(move |events| ack(events, &first));
     events.meanwhile(move |events| {
-        events.call(NackV2Request::default().topic(topic()).group(group()).ids(vec![second]).give_up(true)).unwrap();
+        events.call(NackRequest::default().topic(topic()).group(group()).ids(vec![second]).give_up(true)).unwrap();
     });
     assert_eq!(received(&events, worker(1)), "abc");
     assert_eq!(state(&events).given, 1);
@@ -55,13 +54,6 @@ fn a_worker_at_its_prefetch_limit_receives_an_event_published_right_after_its_ac
         ack(events, &ids[0]);
         publish(events, "b");
     });
-    assert_eq!(received(&events, worker(1)), "ab");
-}
-
-#[test]
-fn prefetch_is_ignored_before_format_5() {
-    let (events, _) = queue(&["a", "b"]);
-    events.set_format(Format::V4);
     assert_eq!(received(&events, worker(1)), "ab");
 }
 

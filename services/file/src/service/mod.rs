@@ -16,8 +16,7 @@ pub fn service() -> Service {
         Service::new("file", "Text files by project and path, private or public")
             .category("storage")
             .audited(|req: DeleteRequest| {
-                let is_folder = req.path.is_empty() || req.path.ends_with('/');
-                is_folder.then(|| format!("project={} path={}", req.project, req.path))
+                req.path.ends_with('/').then(|| format!("project={} path={}", req.project, req.path))
             })
             .display_name("Files")
             .hints(HINTS)

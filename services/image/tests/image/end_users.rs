@@ -23,8 +23,8 @@ fn with_rules() -> Sandbox {
     images
 }
 
-fn picture(name: &str) -> UploadV2Request {
-    UploadV2Request::default().name(name.into()).file(grid(Format::Png))
+fn picture(name: &str) -> UploadRequest {
+    UploadRequest::default().name(name.into()).file(grid(Format::Png))
 }
 
 /// Stores a picture under a name, and returns its URL. The last argument is the source's `url`.
@@ -64,7 +64,7 @@ fn each_endpoint_follows_the_rules_and_a_refusal_changes_nothing() {
                 assert_eq!(result.map_err(|error| error.is(&NOT_ALLOWED)), expected, "{id:?} on {name}");
             };
             check(images.call_as_user(&caller, LinkRequest { name: name.to_string(), ttl: 0 }).map(drop), reads);
-            check(images.call_as_user(&caller, ListV2Request::default().prefix(name.to_string())).map(drop), reads);
+            check(images.call_as_user(&caller, ListRequest::default().prefix(name.to_string())).map(drop), reads);
             let inline = ConvertRequest { file: grid(Format::Png), name: name.to_string(), ..Default::default() };
             check(images.call_as_user(&caller, inline).map(drop), writes);
             for store in STORES {
@@ -102,7 +102,7 @@ fn a_user_cannot_fetch_a_url_or_exceed_the_size_limit() {
         assert!(store(&images, &ann, String::new(), String::new()).unwrap_err().is(&NOT_ALLOWED));
         assert!(store(&images, &ann, "private/ann/../bob/a.png".into(), String::new()).unwrap_err().is(&BAD_NAME));
     }
-    let only_url = UploadV2Request::default().name("team/a.png".into()).url(url());
+    let only_url = UploadRequest::default().name("team/a.png".into()).url(url());
     assert!(images.call_as_user(&ann, only_url).unwrap_err().is(&NOT_ALLOWED));
     assert_eq!((images.fetches().len(), images.dump()), (0, before));
 }
@@ -112,7 +112,7 @@ fn a_user_can_list_private_pictures_and_view_their_thumbnails_for_an_hour() {
     let (images, ann) = (with_rules(), user("ann"));
     images.call_as_user(&user("anna"), picture("private/anna/a.png")).unwrap();
     images.call_as_user(&ann, picture("private/ann/my trip/a.png").variants(true)).unwrap();
-    let list = |prefix: &str| images.call_as_user(&ann, ListV2Request::default().prefix(prefix.into()));
+    let list = |prefix: &str| images.call_as_user(&ann, ListRequest::default().prefix(prefix.into()));
     assert!(["", "private/", "private/ann"].iter().all(|prefix| list(prefix).unwrap_err().is(&NOT_ALLOWED)));
     let [listed] = &list("private/ann/").unwrap().images[..] else { panic!("expected exactly one picture") };
     let thumbnail = images.public_get(&format!("{}&w=4", listed.url)).unwrap();
@@ -137,6 +137,4 @@ fn a_name_has_slashes_only_where_a_rule_covers_it() {
     let name = "private/ann@example.com/a".to_string();
     let request = ConvertRequest { file: grid(Format::Png), name, output_url: true, ..Default::default() };
     assert!(images.call(request).unwrap().url.ends_with("/private%2Fann%40example.com%2Fa"));
-    images.set_format(sdk::Format::V3);
-    assert!(images.call(upload("team/a.png", 0)).unwrap_err().is(&BAD_NAME));
 }

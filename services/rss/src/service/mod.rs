@@ -3,7 +3,7 @@
 mod crawl;
 mod entries;
 mod feeds;
-mod rows;
+pub(crate) mod rows;
 mod schedule;
 
 use crate::api::*;

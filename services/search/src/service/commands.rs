@@ -52,6 +52,11 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
         analyzed = analyze(&req.records, Analyzer::Legacy);
         reindex::note_legacy_terms(tx)?;
     }
+    store(tx, req, analyzed)
+}
+
+/// Stores records with their terms, which `analyzed` has in the same order.
+pub fn store(tx: &mut Tx, req: IndexManyRequest, analyzed: Vec<Terms>) -> Result<IndexManyResponse> {
     let (mut head, mut ids, mut term_count) = (tx.get_or_default(&HEAD)?, vec![], 0);
     let mut sampled = BTreeSet::new();
     for (Record { id, data }, terms) in req.records.into_iter().zip(analyzed) {
@@ -82,7 +87,7 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
 
 /// Returns the terms of each record, and stops after the record that takes the total over [`TERMS_MAX`]. A record with
 /// invalid data has no terms.
-fn analyze(records: &[Record], analyzer: Analyzer) -> Vec<Terms> {
+pub fn analyze(records: &[Record], analyzer: Analyzer) -> Vec<Terms> {
     let (mut all, mut count) = (vec![], 0);
     for record in records {
         let terms = flatten(&record.data).map(|values| Terms::of(&values, analyzer)).unwrap_or_default();

@@ -2,7 +2,7 @@
 
 pub mod analyzer;
 mod any_item;
-mod commands;
+pub mod commands;
 pub mod counts;
 mod highlight;
 pub mod matcher;

@@ -9,7 +9,7 @@ fn set_rule(sandbox: &Sandbox, read: &str) -> sdk::Result<SetRulesResponse> {
 }
 
 fn search_as(sandbox: &Sandbox, id: &str, request: Value) -> sdk::Result<SearchResponse> {
-    let request: SearchV2Request = serde_json::from_value(request).unwrap();
+    let request: SearchRequest = serde_json::from_value(request).unwrap();
     sandbox.call_as_user(&EndUser::default().id(id.into()), request.index("i".into()))
 }
 
@@ -73,9 +73,6 @@ fn any_requires_a_single_array_item_to_satisfy_the_whole_condition() {
         }
     }
     assert!(search_as(&sandbox, "ann", json!({"query": "any(members, id == 'x')"})).unwrap_err().is(&BAD_QUERY));
-    sandbox.set_format(sdk::Format::V4);
-    assert!(set_rule(&sandbox, "any(members, id == $user)").unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
-    assert_eq!(set_rule(&sandbox, "a.id == $user AND a.n == 1").unwrap(), SetRulesResponse::default());
 }
 
 #[test]

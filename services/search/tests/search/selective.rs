@@ -2,7 +2,7 @@
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
-use sdk::{Format, Read};
+use sdk::Read;
 use service_search::internals::counts::COUNTS;
 use service_search::internals::matcher::Matcher;
 use service_search::internals::rows::POSTINGS;
@@ -127,20 +127,4 @@ fn search_optimisations_change_no_result_and_posting_counts_stay_exact() {
         }
         assert_eq!(check_counts(&sandbox), 0);
     }
-}
-
-/// Before format 5, an older node could change a word's postings without updating its count.
-#[test]
-fn posting_counts_are_stored_only_once_format_5_is_active() {
-    let sandbox = Sandbox::new(service());
-    sandbox.set_format(Format::V4);
-    (0..200).for_each(|n| index(&sandbox, n, json!({"t": "cat"})));
-    assert_eq!(check_counts(&sandbox), 0);
-    sandbox.set_format(Format::V5);
-    (200..400).for_each(|n| index(&sandbox, n, json!({"t": "cat"})));
-    assert_eq!(check_counts(&sandbox), 1);
-    // A new leader may not know yet that format 5 is active. It must still update the existing counts.
-    sandbox.set_format(Format::V4);
-    index(&sandbox, 400, json!({"t": "cat"}));
-    assert_eq!(check_counts(&sandbox), 1);
 }

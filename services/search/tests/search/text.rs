@@ -1,7 +1,21 @@
 //! Tests of folding, splitting, stemming, plain text queries, parameters and re-indexing.
 
 use super::*;
-use sdk::Format;
+use service_search::internals::analyzer::Analyzer;
+use service_search::internals::commands;
+
+/// Adds a record to index `i` as format 3 stored it.
+fn index_in_format_3(sandbox: &Sandbox, id: &str, data: &Value) {
+    let request = json!({"index": "i", "records": [{"id": id, "data": data}]});
+    let request: IndexManyRequest = serde_json::from_value(request).unwrap();
+    let terms = commands::analyze(&request.records, Analyzer::Legacy);
+    sandbox.change("i", |tx| commands::store(tx, request, terms)).unwrap();
+}
+
+/// Does what the migration does to index `i`.
+fn migrate(sandbox: &Sandbox) {
+    sandbox.change("i", reindex::prepare).unwrap();
+}
 
 /// Returns the ids that a JSON call finds in index `i`, sorted and concatenated.
 fn hits(sandbox: &Sandbox, mut request: Value) -> String {
@@ -79,7 +93,7 @@ fn words_are_stemmed_by_the_language_of_the_index() {
         assert_eq!(hits(&sandbox, json!({"text": format!("\"{word}\"")})), "", "{word}");
     }
     let sandbox = Sandbox::new(service());
-    sandbox.refuses::<CreateIndexV2Request>(json!({"index": "i", "language": "elvish"}), BAD_LANGUAGE, "english");
+    sandbox.refuses::<CreateIndexRequest>(json!({"index": "i", "language": "elvish"}), BAD_LANGUAGE, "english");
     sandbox.call_json("CreateIndex", json!({"index": "i", "language": "en"})).unwrap();
     sandbox.ask::<IndexRequest>(json!({"index": "i", "id": "a", "data": {"t": "connected"}})).unwrap();
     assert_eq!(hits(&sandbox, json!({"query": "t == 'connections'"})), "a");
@@ -108,8 +122,8 @@ fn plain_text_needs_every_word_and_is_never_a_syntax_error() {
     ] {
         assert_eq!(hits(&sandbox, request.clone()), want, "{request}");
     }
-    sandbox.refuses::<SearchV2Request>(json!({"index": "i"}), MISSING, "Missing query param");
-    sandbox.refuses::<SearchV2Request>(json!({"index": "i", "query": "n == $n"}), BAD_QUERY, "$n in params");
+    sandbox.refuses::<SearchRequest>(json!({"index": "i"}), MISSING, "Missing query param");
+    sandbox.refuses::<SearchRequest>(json!({"index": "i", "query": "n == $n"}), BAD_QUERY, "$n in params");
 }
 
 #[test]
@@ -126,12 +140,11 @@ fn big_integers_are_exact_numbers() {
 fn a_format_3_index_stays_searchable_at_every_step_of_reindexing() {
     let records: Value = ('a'..='g').map(|id| (id.to_string(), json!({"t": "Crème l'orange"}))).collect();
     let sandbox = Sandbox::new(service());
-    sandbox.set_format(Format::V3);
     for (id, data) in records.as_object().unwrap() {
-        sandbox.ask::<IndexRequest>(json!({"index": "i", "id": id, "data": data})).unwrap();
+        index_in_format_3(&sandbox, id, data);
     }
     assert_eq!(hits(&sandbox, json!({"query": "t == 'creme'"})), "");
-    sandbox.set_format(Format::V4);
+    migrate(&sandbox);
     for _ in 0..8 {
         for query in ["t == 'crème'", r#"t == '"crème l\'orange"'"#, "t == 'crè*' AND t != 'pie'"] {
             assert_eq!(hits(&sandbox, json!({"query": query})), "abcdefg", "{query}");
@@ -149,9 +162,8 @@ fn a_record_too_large_to_reindex_is_still_found() {
     let text: String = (0..1000).map(|n| format!("w{n} ")).collect();
     let large: Value = (0..19).map(|n| (format!("f{n}"), &*text)).collect();
     let sandbox = Sandbox::new(service());
-    sandbox.set_format(Format::V3);
-    sandbox.ask::<IndexRequest>(json!({"index": "i", "id": "a", "data": large})).unwrap();
-    sandbox.set_format(Format::V4);
+    index_in_format_3(&sandbox, "a", &large);
+    migrate(&sandbox);
     sandbox.ask::<IndexRequest>(json!({"index": "i", "id": "b", "data": {"f0": "W7"}})).unwrap();
     finish_reindexing(&sandbox);
     assert_eq!(hits(&sandbox, json!({"query": "f0 == 'w7'"})), "ab");
@@ -176,9 +188,8 @@ fn records_stay_searchable_through_writes_and_a_language_change_during_reindexin
         let request = json!({"index": "i", "id": id, "data": {"t": text}, "replace": true});
         sandbox.call_json("Index", request).unwrap();
     };
-    sandbox.set_format(Format::V3);
-    ('b'..='i').for_each(|id| put(id, "dogs running"));
-    sandbox.set_format(Format::V4);
+    ('b'..='i').for_each(|id| index_in_format_3(&sandbox, &id.to_string(), &json!({"t": "dogs running"})));
+    migrate(&sandbox);
     assert_eq!(hits(&sandbox, json!({"text": "dogs"})), "bcdefghi");
     sandbox.advance(reindex::PAUSE);
     put('a', "dogs");
@@ -194,13 +205,4 @@ fn records_stay_searchable_through_writes_and_a_language_change_during_reindexin
     }
     finish_reindexing(&sandbox);
     assert_eq!(hits(&sandbox, json!({"text": "dog run"})), "cdefg");
-}
-
-#[test]
-fn a_search_that_accepts_a_stale_read_uses_the_old_endpoint_unless_it_has_new_fields() {
-    let versions = service().versions("Search").unwrap();
-    let chosen = |request: Value, stale_ok| versions.select_for(request, Format::V4, stale_ok).unwrap().0.name;
-    assert_eq!(chosen(json!({"index": "i", "query": "t == 'a'"}), true), "Search");
-    assert_eq!(chosen(json!({"index": "i", "query": "t == 'a'"}), false), "SearchV2");
-    assert_eq!(chosen(json!({"index": "i", "text": "a"}), true), "SearchV2");
 }

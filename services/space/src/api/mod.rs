@@ -17,7 +17,8 @@ use wire::{Bytes, Reason, Rfc3339, endpoints};
 
 endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]:
     [Grantable] body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
-    [Grantable, Overwrites] body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, Overwrites, IgnoresReadOnly(&["created", "modified", "url", "size", "etag"])]
+    body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key name;
     [Grantable] reads Handler List(ListRequest) -> ListResponse;
     [Grantable, RestoreStep] Query Head(HeadRequest) -> HeadResponse, key name;

@@ -203,9 +203,6 @@ fn a_db_lookup_gives_team_members_access_to_a_folder_until_they_are_removed() {
         rule("drafts/$app.joined/$user/", "members", "owner"),
         rule("source/", "anybody", "anybody"),
     ]);
-    space.set_format(sdk::Format::V4);
-    assert_eq!(space.call(rules.clone()).unwrap_err().reason, "upgrade_pending");
-    space.set_format(sdk::Format::V5);
     space.call(rules).unwrap();
     let expect = |id: &str, name: &str, reads: bool, writes: bool| {
         let attempts = READS.iter().map(|read| (read, reads)).chain(WRITES.iter().map(|write| (write, writes)));

@@ -260,17 +260,10 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ("user", "A session", "7 days", "services/user", "a_session_lasts_seven_days_and_is_valid_only_in_its_own_account"),
     (
         "user",
-        "A sliding session in edition 2027, by default",
+        "A sliding session, by default",
         "30 days",
         "services/user",
         "a_sliding_session_ends_at_its_greatest_age_unless_it_is_a_guests",
-    ),
-    (
-        "user",
-        "A magic link in edition 2027",
-        "10 minutes",
-        "services/user",
-        "both_kinds_of_magic_link_last_ten_minutes",
     ),
     (
         "user",
@@ -303,9 +296,9 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     (
         "user",
         "A magic link",
-        "15 minutes",
+        "10 minutes",
         "services/user",
-        "a_magic_link_logs_in_once_within_fifteen_minutes_and_no_other_token_does",
+        "a_magic_link_logs_in_once_within_ten_minutes_and_no_other_token_does",
     ),
     (
         "user",
@@ -331,9 +324,9 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     (
         "user",
         "A magic link that a page asked for",
-        "15 minutes",
+        "10 minutes",
         "services/user",
-        "a_sign_in_link_works_once_within_fifteen_minutes_and_creates_its_user",
+        "a_sign_in_link_works_once_within_ten_minutes_and_creates_its_user",
     ),
     (
         "user",

@@ -41,7 +41,8 @@ use wire::{Reason, endpoints};
 endpoints! { user [BuiltIn, SignsIn]:
     [Grantable] sensitive Handler Create(CreateRequest) -> AccountResponse;
     [Grantable] reads Handler Read(ReadRequest) -> AccountResponse;
-    [Grantable, Overwrites] settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
+    [Grantable, Overwrites, IgnoresReadOnly(&["created", "updated", "verified", "verification_date", "suspended"])]
+    settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
     [Grantable] frees settles Command Delete(DeleteRequest) -> Done, key(|r: &DeleteRequest| of_id(&r.id), "id");
     [Grantable] Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
     [Grantable, RestoreStep]

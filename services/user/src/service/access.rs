@@ -4,6 +4,7 @@
 //! session and `TOKEN` is the id of the token under which the user signed in, in Base64. It is valid until it expires
 //! or its session ends. The handle does not reveal the session's id, so an access token cannot renew itself.
 
+use super::options::Sender;
 use super::sign_up_hook::{self, Applicant};
 use super::{accounts, credentials, email, keys, options, passwords, proof_state, sessions, signatures, users};
 use super::{session_ids, session_rules, strength};
@@ -21,7 +22,8 @@ const PURPOSE: &str = "access token";
 pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<SignInResponse> {
     let email = email::parse_new(&req.email)?;
     let chosen = (!req.username.trim().is_empty()).then(|| keys::username(&req.username)).transpose()?;
-    let options = options::load_unnumbered(&cx).await?;
+    let sender = if caller.is_server { Sender::Server } else { Sender::EndUser };
+    let options = options::load_for_password(&cx, sender).await?;
     let username = chosen.as_deref().unwrap_or_default();
     strength::check(&options, "password", &req.password, &[&email, username])?;
     accounts::check_own_profile(&req.profile)?;

@@ -97,7 +97,7 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .command(provider::outbox)
         // These handlers serve calls from other services, which `EndUser::default()` represents. Calls with a token run
         // the functions in `end_users` instead.
-        .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default(), req))
+        .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default().is_server(true), req))
         .handler(|cx, req: SignInRequest| access::sign_in(cx, EndUser::default(), req))
         .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req))
         .command(templates::set)

@@ -2,8 +2,8 @@
 
 use sdk::prelude::*;
 
-/// Whether the user's address is proved. The row is missing until the address is proved or in doubt while format 5
-/// is active, so read it through `proof::current`.
+/// Whether the user's address is proved. The row is missing until the address is proved or in doubt, and in data
+/// from before format 5, so read it through `proof::current`.
 pub static PROOF: Row<Proof> = Row::new("proof");
 /// Exists while the user may be a former owner of the address: they signed up through a provider that is not
 /// authoritative for it, and have not proved it.

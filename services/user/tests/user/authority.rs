@@ -5,7 +5,6 @@ use super::oidc_provider::{ISSUER, Provider, parameter};
 use super::presets::{CONSUMERS, TENANT, apple, preset, serve, start};
 use super::proof::mailed_token;
 use super::*;
-use sdk::Format;
 use serde_json::{Value, json};
 
 const GOOGLE: &str = "https://accounts.google.com";
@@ -96,12 +95,12 @@ fn an_old_verification_joins_a_user_only_in_their_session() {
 
 #[test]
 fn a_second_subject_of_an_issuer_needs_the_users_session() {
-    for format in [Format::V4, Format::V5, Format::V6] {
+    let stored_forms: [fn(&Sandbox, &str); 3] = [as_stored_in_format_4, as_stored_in_format_5, |_, _| {}];
+    for to_stored_form in stored_forms {
         let (on, provider) = with_provider();
-        on.set_format(format);
         let grace = enter(&on, &provider, json!({}), "").unwrap();
         refused(enter(&on, &provider, json!({"sub": "h"}), ""), EMAIL_TAKEN);
-        on.set_format(Format::V6);
+        to_stored_form(&on, &grace.user.id);
         refused(enter(&on, &provider, json!({"sub": "h"}), ""), EMAIL_TAKEN);
         assert_eq!(enter(&on, &provider, json!({"sub": "h"}), &grace.session_id).unwrap().user.id, grace.user.id);
     }
@@ -166,9 +165,8 @@ fn a_mail_proves_the_address_in_a_session_of_the_only_provider_which_stays_linke
 fn a_proof_is_never_shared_with_another_provider_or_its_sessions() {
     let (on, provider) = with_provider();
     // A server's magic link shares an account that was created before format 6.
-    on.set_format(Format::V5);
     let former = enter(&on, &provider, once_verified(), "").unwrap();
-    on.set_format(Format::V6);
+    as_stored_in_format_5(&on, &former.user.id);
     let user_id = former.user.id.clone();
     let id = on.call(ListLinkedProvidersRequest::default().user_id(user_id.clone())).unwrap().providers.remove(0).id;
     let by_link = redeem(&on, &magic_token(&on), "").unwrap();
@@ -222,11 +220,11 @@ fn a_possible_former_owner_adds_a_second_factor_only_after_proving_the_address()
 }
 
 #[test]
-fn a_sign_up_during_the_upgrade_is_proved_by_the_next_authoritative_sign_in() {
+fn a_sign_up_of_format_5_is_proved_by_the_next_authoritative_sign_in() {
     let (on, provider) = with_provider();
-    on.set_format(Format::V5);
-    assert!(!is_proved(&on, &enter(&on, &provider, json!({}), "").unwrap()));
-    on.set_format(Format::V6);
+    let grace = enter(&on, &provider, json!({"hd": null}), "").unwrap();
+    as_stored_in_format_5(&on, &grace.user.id);
+    assert!(!is_proved(&on, &grace));
     for (claims, proves) in [(json!({"hd": null}), false), (json!({"email": JOE}), false), (json!({}), true)] {
         assert_eq!(is_proved(&on, &enter(&on, &provider, claims, "").unwrap()), proves);
     }

@@ -6,11 +6,11 @@ fn set_password(on: &Sandbox, password: &str) -> Result<Done> {
     on.call(SetPasswordRequest::default().user_id("1".into()).password(password.into()))
 }
 
-/// Returns a sandbox with edition 2027, in which Joe's password is cheap to check.
+/// Returns a sandbox with sign-in options, in which Joe's password is cheap to check.
 fn with_imported_joe() -> Sandbox {
     let on = Sandbox::new(service());
     on.call(imported("1", "joe", JOE)).unwrap();
-    enable(&on, edition_2027());
+    enable(&on, everything());
     on
 }
 
@@ -34,7 +34,7 @@ fn guessable_passwords_are_refused_and_any_other_characters_are_accepted() {
 #[test]
 fn every_way_to_set_a_password_applies_the_options_and_the_old_password_keeps_working() {
     let on = with_joe(service());
-    enable(&on, edition_2027().min_password_length(10).forbidden_password_words(vec!["Photos".into()]));
+    enable(&on, everything().min_password_length(10).forbidden_password_words(vec!["Photos".into()]));
     let code = reset_code(&on);
     for (password, reason) in
         [("xk3vq9zt2", SHORT_PASSWORD), ("basketball", WEAK_PASSWORD), ("my PHOTOS key", WEAK_PASSWORD)]
@@ -51,14 +51,49 @@ fn every_way_to_set_a_password_applies_the_options_and_the_old_password_keeps_wo
 }
 
 #[test]
-fn an_option_overrides_the_default_of_either_edition() {
+fn an_option_allows_common_passwords() {
     let on = with_imported_joe();
-    for (edition, option, is_accepted) in
-        [(2027, Some(false), true), (0, None, false), (2026, None, true), (2026, Some(true), false)]
-    {
-        enable(&on, SignInOptions::default().edition(edition).refuse_common_passwords(option));
-        assert_eq!(set_password(&on, "password").is_ok(), is_accepted, "{edition} {option:?}");
+    for (option, is_accepted) in [(Some(false), true), (None, false), (Some(true), false)] {
+        enable(&on, SignInOptions::default().refuse_common_passwords(option));
+        assert_eq!(set_password(&on, "password").is_ok(), is_accepted, "{option:?}");
     }
+}
+
+#[test]
+fn only_the_servers_of_an_account_without_options_may_set_a_common_password() {
+    let on = with_joe(service());
+    let joe = signed_in_joe(&on);
+    let common = || PASSWORD.to_string();
+    let sign_up = |email: &str| SignUpRequest::default().email(email.into()).password(common());
+    let update = || UpdatePasswordRequest {
+        user_id: "1".into(),
+        old_password: common(),
+        new_password: common(),
+        confirm_password: common(),
+    };
+    let reset = || ResetPasswordRequest {
+        email: JOE.into(),
+        code: reset_code(&on),
+        new_password: common(),
+        confirm_password: common(),
+    };
+    refused(on.call_as_user(&visitor(), sign_up("ann@example.com")), WEAK_PASSWORD);
+    refused(on.call_as_user(&joe, update()), WEAK_PASSWORD);
+    refused(on.call_as_user(&visitor(), reset()), WEAK_PASSWORD);
+
+    let by_server = |name: &str| {
+        let create = imported(name, name, &format!("{name}@example.com"));
+        [
+            on.call(CreateRequest { password: common(), password_hash: String::new(), ..create }).map(drop),
+            on.call_as_user(&visitor().is_server(true), sign_up(&format!("{name}@example.org"))).map(drop),
+            on.call(update()).map(drop),
+            on.call(reset()).map(drop),
+            set_password(&on, PASSWORD).map(drop),
+        ]
+    };
+    by_server("bob").into_iter().for_each(Result::unwrap);
+    enable(&on, SignInOptions::default());
+    by_server("eve").into_iter().for_each(|result| refused(result, WEAK_PASSWORD));
 }
 
 #[test]

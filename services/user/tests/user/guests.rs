@@ -80,7 +80,7 @@ fn a_guest_can_delete_themselves_at_any_time() {
 }
 
 #[test]
-fn a_sign_in_link_works_once_within_fifteen_minutes_and_creates_its_user() {
+fn a_sign_in_link_works_once_within_ten_minutes_and_creates_its_user() {
     let on = enabled();
     let (token, late) = (mailed_link(&on, "Ada@Example.com", ""), mailed_link(&on, ADA, ""));
     refused(read(&on, "", "", ADA), NOT_FOUND);
@@ -90,7 +90,7 @@ fn a_sign_in_link_works_once_within_fifteen_minutes_and_creates_its_user() {
         refused(follow_link(&on, wrong, ""), BAD_TOKEN);
     }
     assert!(redeem(&on, &token, "").is_none());
-    on.advance(secs(899));
+    on.advance(secs(599));
     let ada = follow_link(&on, &token, "").unwrap();
     assert_eq!((ada.user.verified, proved(&on, &ada).as_str()), (true, ADA));
     refused(follow_link(&on, &token, ""), BAD_TOKEN);

@@ -74,17 +74,14 @@ fn an_interrupted_import_is_completed_by_a_repeat() {
 }
 
 #[test]
-fn a_deleted_user_is_skipped_on_request_once_format_6_is_active() {
-    for (format, status) in [(sdk::Format::V5, "created"), (sdk::Format::V6, "deleted")] {
-        let on = Sandbox::new(service());
-        on.set_format(format);
-        let users = vec![user("1", JOE)];
-        import(&on, &users);
-        on.call(DeleteRequest { id: "1".into() }).unwrap();
-        let again = on.call(ImportRequest::default().users(users.clone()).skip_deleted(true)).unwrap();
-        assert_eq!(again.results[0].status, status);
-        assert_eq!(import(&on, &users), [if status == "deleted" { "created" } else { "exists" }]);
-    }
+fn a_deleted_user_is_skipped_on_request() {
+    let on = Sandbox::new(service());
+    let users = vec![user("1", JOE)];
+    import(&on, &users);
+    on.call(DeleteRequest { id: "1".into() }).unwrap();
+    let again = on.call(ImportRequest::default().users(users.clone()).skip_deleted(true)).unwrap();
+    assert_eq!(again.results[0].status, "deleted");
+    assert_eq!(import(&on, &users), ["created"]);
 }
 
 #[test]

@@ -122,10 +122,10 @@ fn a_code_is_invalid_after_it_expires_or_after_five_wrong_tries() {
 }
 
 #[test]
-fn a_magic_link_logs_in_once_within_fifteen_minutes_and_no_other_token_does() {
+fn a_magic_link_logs_in_once_within_ten_minutes_and_no_other_token_does() {
     let on = with_joe(service());
     let (first, second) = (magic_token(&on), magic_token(&on));
-    on.advance(secs(899));
+    on.advance(secs(599));
     let session = redeem(&on, &first, "").unwrap();
     assert!(is_alive(&on, &session));
     assert!([first, session.id, token_of(&link(&on))].iter().all(|token| redeem(&on, token, "").is_none()));

@@ -1,7 +1,6 @@
 mod access;
 mod accounts;
 mod authority;
-mod edition;
 mod example_values;
 mod guessing;
 mod guests;
@@ -17,12 +16,13 @@ mod presets;
 mod proof;
 mod provider;
 mod races;
+mod sessions;
 mod set_password;
 mod sign_ups;
 mod spellings;
 mod templates;
 
-use sdk::{EndUser, Read, Result, Sandbox, Service};
+use sdk::{EndUser, Read, Result, Row, Sandbox, Service, Table};
 use service_support_common::records::testing::refused;
 use service_user::internals::provider::MailProvider;
 use service_user::internals::{credentials, email, examples, hashes, keys, with_mail};
@@ -138,12 +138,24 @@ fn everything() -> SignInOptions {
     options.self_deletion(true).deletion_topic("deleted".into()).sliding_sessions(true)
 }
 
-fn edition_2027() -> SignInOptions {
-    everything().edition(2027)
+/// Removes the row about a user's address that format 5 did not have.
+fn as_stored_in_format_5(on: &Sandbox, id: &str) {
+    on.change(&keys::of_id(id), |tx| tx.delete(&Row::<()>::new("unproved_sign_up"))).unwrap();
+}
+
+/// Removes the rows about a user's address, sessions and identities that format 4 did not have.
+fn as_stored_in_format_4(on: &Sandbox, id: &str) {
+    as_stored_in_format_5(on, id);
+    let remove = |tx: &mut sdk::Tx| {
+        tx.delete_table(&Table::<String, ()>::new("identity_details"));
+        tx.delete_table(&Table::<String, ()>::new("sessions_with_password").expiring());
+        tx.delete(&Row::<()>::new("proof"))
+    };
+    on.change(&keys::of_id(id), remove).unwrap();
 }
 
 fn reset_code(on: &Sandbox) -> String {
-    on.call(SendPasswordResetEmailV2Request::default().email(JOE.into())).unwrap();
+    on.call(SendPasswordResetEmailRequest::default().email(JOE.into())).unwrap();
     last_mail(on).lines().nth(2).unwrap().into()
 }
 
@@ -173,7 +185,7 @@ fn follow_link(on: &Sandbox, token: &str, session_id: &str) -> Result<SignInResp
 
 /// Verifies an address by fetching its verification link without a session, as a mail scanner does.
 fn verify_by_link(on: &Sandbox, email: &str) {
-    on.call(SendVerificationEmailV2Request::default().email(email.into())).unwrap();
+    on.call(SendVerificationEmailRequest::default().email(email.into())).unwrap();
     on.public_get(last_mail(on).lines().nth(2).unwrap()).unwrap();
 }
 

@@ -71,7 +71,7 @@ pub fn sign_in_with(on: &Sandbox, provider: &Provider, changes: Value) -> Result
 }
 
 pub fn reset_password(on: &Sandbox, email: &str) {
-    on.call(SendPasswordResetEmailV2Request::default().email(email.into())).unwrap();
+    on.call(SendPasswordResetEmailRequest::default().email(email.into())).unwrap();
     let mail = last_mail(on);
     let code = mail.lines().nth(2).unwrap();
     let [email, code, new_password, confirm_password] = [email, code, PASSWORD, PASSWORD].map(String::from);
@@ -121,7 +121,7 @@ fn an_existing_user_is_linked_only_if_both_sides_have_verified_the_address() {
     on.call(imported("1", "grace", GRACE)).unwrap();
     refused(sign_in_with(&on, &provider, json!({})), EMAIL_TAKEN);
 
-    on.call(SendVerificationEmailV2Request::default().email(GRACE.into())).unwrap();
+    on.call(SendVerificationEmailRequest::default().email(GRACE.into())).unwrap();
     on.public_get(last_mail(&on).lines().nth(2).unwrap()).unwrap();
     for unverified in [json!(false), json!("false"), Value::Null] {
         refused(sign_in_with(&on, &provider, json!({"email_verified": unverified})), EMAIL_NOT_VERIFIED);

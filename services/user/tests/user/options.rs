@@ -1,10 +1,8 @@
 //! The sign-in options, the length of sessions, and self-deletion.
 
 use super::*;
-use sdk::Format;
 use sdk::end_user::{CLOSED, NOT_ALLOWED, SIGN_IN_REQUIRED};
 use serde_json::json;
-use wire::error::reasons::UPGRADE_PENDING;
 
 const DAY: u64 = 86_400;
 
@@ -54,33 +52,6 @@ fn options_are_read_back_as_they_were_set() {
     }
     assert!(on.call(SetSignInOptionsRequest::default().options(everything().session_seconds(299))).is_err());
     assert_eq!(on.row_count(), 0);
-}
-
-#[test]
-fn at_format_4_features_that_need_format_5_are_refused_and_older_features_work() {
-    let on = Sandbox::new(service());
-    on.set_format(Format::V4);
-    let github = SetOidcProviderRequest::default().name("github".into()).preset("github".into()).client_id("a".into());
-    for refusal in [
-        on.call(SetSignInOptionsRequest::default().options(everything())),
-        on.call(github.client_secret("b".into()).redirect_urls(vec![PAGE.into()])),
-        on.call(SetMailTemplateRequest::default().kind("magic_link".into())),
-        on.call(
-            SetMailTemplateRequest::default().kind("verification".into()).text_content("$verification_token".into()),
-        ),
-        on.call(ImportRequest::default()).map(|_| Done {}),
-        on.call(SignInAsGuestRequest::default()).map(|_| Done {}),
-    ] {
-        assert!(refusal.unwrap_err().is(&UPGRADE_PENDING));
-    }
-    let sign_up = SignUpRequest::default().email(JOE.into()).password(PASSWORD.into()).guest_session("a".repeat(128));
-    let joe = on.call_as_user(&visitor(), sign_up).unwrap();
-    refresh(&on, &joe.session_id).unwrap();
-    let token = magic_token(&on);
-    on.hold_messages();
-    redeem(&on, &token, "").unwrap();
-    assert!(on.call(DeleteRequest { id: joe.user.id }).is_err(), "Delete must not finish while messages are held");
-    assert!(on.waiting().iter().all(|message| message.entity != "settings"));
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use super::oidc::{sign_in_with, visit, with_provider};
 use super::oidc_provider::Provider;
 use super::*;
-use sdk::Format;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -45,14 +44,11 @@ fn a_token_proves_the_address_only_in_a_session_opened_with_the_password() {
 }
 
 #[test]
-fn a_reset_verifies_the_address_and_proves_it_once_format_5_is_active() {
+fn a_reset_verifies_and_proves_the_address() {
     let on = with_joe(service());
-    for (format, proved) in [(Format::V4, ""), (Format::V5, JOE)] {
-        on.set_format(format);
-        reset(&on);
-        let joe = signed_in_joe(&on);
-        assert_eq!((joe.verified, joe.proved_email.as_str()), (true, proved));
-    }
+    reset(&on);
+    let joe = signed_in_joe(&on);
+    assert_eq!((joe.verified, joe.proved_email.as_str()), (true, JOE));
 }
 
 #[test]
@@ -66,16 +62,15 @@ fn a_magic_link_proves_the_first_address_of_a_user_without_a_password() {
     }
 }
 
-/// Returns a sandbox at format 5 with a user who signed up through a provider at format 4. They signed up with the
+/// Returns a sandbox with a user who signed up through a provider at format 4. They signed up with the
 /// address `first`, and changed it to `JOE` before the upgrade.
 fn upgraded_with_provider_user(first: &str) -> (Sandbox, Arc<Provider>, SignInResponse) {
     let (on, provider) = with_provider();
-    on.set_format(Format::V4);
     let user = on.call_as_user(&visitor(), visit(&on, &provider, json!({"email": first}))).unwrap();
     on.advance(secs(1));
     update(&on, &user.user.id, "", JOE).unwrap();
     verify_by_link(&on, JOE);
-    on.set_format(Format::V5);
+    as_stored_in_format_4(&on, &user.user.id);
     enable(&on, everything());
     (on, provider, user)
 }
@@ -112,10 +107,9 @@ fn a_user_who_signed_up_through_a_provider_before_format_5_proves_their_first_ad
 #[test]
 fn a_session_from_before_format_5_does_not_count_as_opened_by_the_password() {
     let on = with_joe(service());
-    on.set_format(Format::V4);
     let squatter = sign_in(&on, PASSWORD).unwrap();
     let owner = redeem(&on, &magic_token(&on), "").unwrap();
-    on.set_format(Format::V5);
+    as_stored_in_format_4(&on, "1");
     enable(&on, everything());
     follow_link(&on, &mailed_link(&on, JOE, ""), &owner.id).unwrap();
     refused(refresh(&on, &squatter.session_id), SESSION_ENDED);
@@ -160,9 +154,6 @@ fn a_user_keeps_their_password_and_sessions_by_entering_it_with_the_link() {
         let request = SignInWithLinkRequest::default().token(token.clone()).totp_code(code.into());
         on.call_as_user(&visitor(), request.keep_password(password.is_empty()).password(password.into()))
     };
-    on.set_format(Format::V5);
-    assert_eq!(follow("U*U", code).unwrap_err().reason, "upgrade_pending");
-    on.set_format(Format::V6);
     for password in ["", "1", "2", "3", "4", "5"] {
         refused(follow(password, code), PASSWORD_NEEDED);
     }

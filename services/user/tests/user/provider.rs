@@ -87,19 +87,16 @@ fn with_email_service() -> (Sandbox, Sandbox) {
 }
 
 #[test]
-fn mail_settings_override_the_command_line_flags_in_format_4() {
+fn mail_settings_override_the_command_line_flags() {
     let (on, email) = with_email_service();
     email.answer_fetches(|_| answer(202, URL));
     let send = || {
         on.call(reset_mail(0)).unwrap();
         (on.call(OutboxRequest::default()).unwrap().mails.len(), email.fetches().len())
     };
-    on.set_format(sdk::Format::V3);
-    assert_eq!(send(), (1, 0));
-    on.set_format(sdk::Format::V4);
-    assert_eq!(send(), (1, 1));
+    assert_eq!(send(), (0, 1));
     email.configure("email.provider", "outbox");
-    assert_eq!(send(), (2, 1));
+    assert_eq!(send(), (1, 1));
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Addresses and passwords that can be written in more than one way, and hashes from other systems.
 
 use super::*;
-use sdk::Format;
 use service_user::internals::InsertRequest;
 
 fn stored_hash(on: &Sandbox) -> String {
@@ -55,15 +54,6 @@ fn a_malformed_address_is_refused_unless_the_user_already_has_it() {
 }
 
 #[test]
-fn during_an_upgrade_an_international_domain_is_stored_as_punycode() {
-    let on = Sandbox::new(service());
-    on.set_format(Format::V3);
-    assert_eq!(on.call(imported("1", "joe", "jo@bücher.example")).unwrap().account.email, "jo@xn--bcher-kva.example");
-    update(&on, "1", "", "jo@gärtnerei.example").unwrap();
-    assert_eq!(read(&on, "", "", "jo@gärtnerei.example").unwrap().email, "jo@xn--grtnerei-0za.example");
-}
-
-#[test]
 fn the_email_prefix_ignores_case_accents_and_punycode() {
     let on = with_joe(service());
     on.call(imported("2", "lena", "lena@gärtnerei.example")).unwrap();
@@ -79,25 +69,25 @@ fn the_email_prefix_ignores_case_accents_and_punycode() {
 #[test]
 fn a_password_logs_in_whatever_its_unicode_form() {
     let (composed, decomposed) = ("grüne Äpfel 27", "gru\u{308}ne A\u{308}pfel 27");
-    for (format, stored, typed) in [
-        (Format::V3, composed, decomposed),
-        (Format::V3, decomposed, composed),
-        (Format::V4, "grüne A\u{308}pfel 27", composed),
-        (Format::V4, "ｐａｓｓｗｏｒｄ１", "password1"),
+    for (is_of_format_3, stored, typed) in [
+        (true, composed, decomposed),
+        (true, decomposed, composed),
+        (false, "grüne A\u{308}pfel 27", composed),
+        (false, "ｐａｓｓｗｏｒｄ１", "password1"),
     ] {
         let on = Sandbox::new(service());
-        on.set_format(format);
         let request =
             CreateRequest { password: stored.into(), password_hash: String::new(), ..imported("1", "joe", JOE) };
         on.call(request).unwrap();
-        if format == Format::V3 {
-            assert_eq!(
-                hashes::matching_form(stored, &stored_hash(&on)).unwrap(),
-                stored,
-                "old nodes must be able to verify the hash"
-            );
+        if is_of_format_3 {
+            // Format 3 hashed a password as it was typed.
+            let store = |tx: &mut sdk::Tx| {
+                let mut password = tx.get(&credentials::PASSWORD)?.unwrap();
+                password.hash = hashes::make(stored, "a salt for this test");
+                tx.put(&credentials::PASSWORD, &password)
+            };
+            on.change(&keys::of_id("1"), store).unwrap();
         }
-        on.set_format(Format::V4);
         login(&on, "joe", stored).unwrap();
         login(&on, "joe", typed).unwrap();
         refused(login(&on, "joe", "grune Apfel 27"), WRONG_CREDENTIALS);

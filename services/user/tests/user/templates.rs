@@ -9,7 +9,7 @@ fn mails(on: &Sandbox) -> Vec<Mail> {
 }
 
 fn ask_for_reset(on: &Sandbox, email: &str) -> Result<Done> {
-    on.call_as_user(&visitor(), SendPasswordResetEmailV2Request::default().email(email.into()))
+    on.call_as_user(&visitor(), SendPasswordResetEmailRequest::default().email(email.into()))
 }
 
 #[test]
@@ -17,7 +17,7 @@ fn a_visitor_resets_a_password_with_the_built_in_mail() {
     let on = with_joe(service());
     let before = sign_in(&on, PASSWORD).unwrap();
     let text = || String::from("Visit https://other.example/$code");
-    let request = SendPasswordResetEmailV2Request::default().email(JOE.into()).expiration(1);
+    let request = SendPasswordResetEmailRequest::default().email(JOE.into()).expiration(1);
     on.call_as_user(&visitor(), request.subject(text()).text_content(text()).from_name(text())).unwrap();
     let mail = mails(&on).remove(0);
     assert_eq!((mail.subject.as_str(), mail.from_name.as_str()), ("Reset your password", ""));
@@ -56,7 +56,7 @@ fn a_user_verifies_their_own_address_with_the_accounts_template() {
     on.call(template.redirect_url("https://photos.example/".into())).unwrap();
     let signed_in = sign_in(&on, PASSWORD).unwrap();
     let joe = authenticate(&on, &signed_in.access_token).unwrap();
-    let request = || SendVerificationEmailV2Request::default().redirect_url("https://other.example/".into());
+    let request = || SendVerificationEmailRequest::default().redirect_url("https://other.example/".into());
     refused(on.call_as_user(&visitor(), request().email(JOE.into())), SIGN_IN_REQUIRED);
     refused(on.call_as_user(&joe, request().email("ada@example.com".into())), NOT_ALLOWED);
     on.call_as_user(&joe, request()).unwrap();

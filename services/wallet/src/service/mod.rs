@@ -7,7 +7,7 @@ mod end_users;
 mod history;
 mod holds;
 pub mod rows;
-mod transfer;
+pub mod transfer;
 
 use crate::api::*;
 use audit::{audit_lost_writes, flush, halves, note_report, repair, was_reported};

@@ -21,6 +21,12 @@ use sdk::prelude::*;
 use std::collections::BTreeMap;
 
 pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
+    let transfer_id = new_transfer_id(tx);
+    start(tx, req, transfer_id)
+}
+
+/// Debits the payer, and sends the amount to the payee under `transfer_id`.
+pub fn start(tx: &mut Tx, req: TransferRequest, transfer_id: String) -> Result<TransferResponse> {
     let TransferRequest { from_id, to_id, amount, reference, visible, idempotency_key: key } = req;
     if from_id == to_id {
         return Err(MISSING_IDS.because("missing ids: from_id and to_id are the same"));
@@ -37,7 +43,6 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
         let detail = format!("{TRANSFERS_MAX} transfers are in flight: try again");
         return Err(TOO_MANY_TRANSFERS.because(detail).retry_after_ms(1000));
     }
-    let transfer_id = new_transfer_id(tx);
     wallet.in_flight += amount;
     wallet.transfers += 1;
     let metadata = metadata(&transfer_id, "to_id", &to_id);

@@ -3,8 +3,8 @@
 use super::holds::authorize;
 use super::transfers::{in_flight, request, transfer};
 use super::*;
-use sdk::Format;
-use service_wallet::internals::rows::{REPAIRS, WALLET};
+use service_wallet::internals::rows::{DELETED, MISDATED, REPAIRS, WALLET};
+use service_wallet::internals::transfer::start;
 use service_wallet::internals::{AuditLostWritesRequest, Finding, HalvesRequest, Remedy, RepairRequest};
 use service_wallet::reconcile;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use wire::error::reasons::SETTLING;
 const GROUPS: u16 = 1024;
 const MINUTE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(86_400);
-/// A transfer id as format 5 generates them: its last eight digits repeat its first eight.
+/// A transfer id as the service generates them: its last eight digits repeat its first eight.
 const LOST_ID: &str = "0badcafe-0000-4000-8000-00000badcafe";
 
 fn group(wallet: &str) -> u16 {
@@ -51,6 +51,22 @@ fn interrupted(on: &Sandbox, to: &str, amount: i64, delivered: usize) -> String 
 /// Simulates a lost credit: `a` has paid 4 and finished the transfer, but the payee has no record of it.
 fn lose_credit(on: &Sandbox, to: &str) {
     let transfer_id = interrupted(on, to, 4, 0);
+    on.call(FinishRequest { from_id: "a".into(), transfer_id }).unwrap();
+}
+
+/// Works like [`interrupted`] for 4 from `a` to `b`, with an id of format 4, which has no mark.
+fn interrupted_in_format_4(on: &Sandbox, delivered: usize) -> String {
+    let transfer_id = "0badcafe-0000-4000-8000-000000000004";
+    on.hold_messages();
+    on.change("a", |tx| start(tx, request("a", "b", 4, "key"), transfer_id.into())).unwrap();
+    (0..delivered).for_each(|_| on.deliver(0).unwrap());
+    on.lose(0);
+    on.release_messages().unwrap();
+    transfer_id.into()
+}
+
+fn lose_credit_in_format_4(on: &Sandbox) {
+    let transfer_id = interrupted_in_format_4(on, 0);
     on.call(FinishRequest { from_id: "a".into(), transfer_id }).unwrap();
 }
 
@@ -201,22 +217,24 @@ fn no_money_moves_for_a_group_that_lost_all_rows() {
 }
 
 #[test]
-fn transfers_from_format_4_are_finished_or_reported_without_moving_money() {
+fn transfers_from_format_4_that_may_have_been_corrected_are_finished_or_reported_without_moving_money() {
     let audit = |lose: &dyn Fn(&Sandbox), expected, repaired, words| {
         let on = two();
-        on.set_format(Format::V4);
         credit(&on, "b", 1).unwrap();
         on.advance(MINUTE);
         lose(&on);
-        on.set_format(Format::V5);
+        // This may be a correction by hand.
+        credit(&on, "a", 1).unwrap();
+        debit(&on, "a", 1).unwrap();
         assert_audit(&on, expected, repaired, words);
     };
-    audit(&|on| drop(interrupted(on, "b", 4, 1)), (6, 5), true, "had arrived");
-    audit(&|on| drop(interrupted(on, "b", 4, 0)), (6, 1), false, "hold 4 too little");
-    audit(&|on| lose_credit(on, "b"), (6, 1), false, "hold 4 too little");
+    audit(&|on| drop(interrupted_in_format_4(on, 1)), (6, 5), true, "had arrived");
+    audit(&|on| drop(interrupted_in_format_4(on, 0)), (6, 1), false, "hold 4 too little");
+    audit(&lose_credit_in_format_4, (6, 1), false, "hold 4 too little");
     let deleted_without_a_record = |on: &Sandbox| {
-        interrupted(on, "b", 4, 1);
+        interrupted_in_format_4(on, 1);
         delete(on, "b").unwrap();
+        on.change("b", |tx| tx.delete(&DELETED)).unwrap();
     };
     audit(&deleted_without_a_record, (6, 0), false, "unless");
 }
@@ -302,10 +320,12 @@ fn imported_from_the_future() -> Sandbox {
 
 #[test]
 fn a_transfer_dated_in_the_future_is_not_paid_again_to_a_wallet_that_was_deleted() {
-    for (format, days) in [(Format::V5, 0), (Format::V6, 101)] {
+    for (is_of_format_5, days) in [(true, 0), (false, 101)] {
         let on = imported_from_the_future();
-        on.set_format(format);
         delete(&on, "b").unwrap();
+        if is_of_format_5 {
+            on.change("b", |tx| tx.delete(&MISDATED)).unwrap();
+        }
         create(&on, "b").unwrap();
         credit(&on, "b", 1).unwrap();
         on.advance(days * DAY);
@@ -326,14 +346,12 @@ fn a_transfer_dated_in_the_future_hides_no_later_loss() {
 fn a_transfer_from_format_4_is_repaired_unless_it_may_have_been_corrected_by_hand() {
     for (is_corrected, words) in [(false, "was credited again"), (true, "hold 4 too little")] {
         let on = two();
-        on.set_format(Format::V4);
         credit(&on, "b", 1).unwrap();
         on.advance(MINUTE);
-        lose_credit(&on, "b");
+        lose_credit_in_format_4(&on);
         if is_corrected {
             credit(&on, "b", 4).unwrap();
         }
-        on.set_format(Format::V6);
         assert_audit(&on, (6, 5), !is_corrected, words);
     }
 }

@@ -87,7 +87,3 @@ fn decoded<T: serde::de::DeserializeOwned>(reply: &Reply) -> Result<T, String> {
     let bytes = reply.as_ref().map_err(|error| format!("was refused: {error}"))?;
     wire::endpoint::decode(bytes).map_err(|error| format!("a reply does not decode: {error}"))
 }
-
-/// The former name of [`EntityKey`].
-#[deprecated(note = "renamed to `EntityKey`")]
-pub type Whose = EntityKey;

@@ -66,11 +66,6 @@ mod of_production {
     }
 
     #[test]
-    fn detects_a_retry_that_is_not_recognised_after_the_hash_algorithm_changed() {
-        assert_detected(Mutant::Shard(ShardMutant::OneKindOfHash), 100);
-    }
-
-    #[test]
     fn detects_a_log_purged_up_to_the_applied_index() {
         assert_detected(Mutant::PurgeToApplied, 200);
     }

@@ -13,7 +13,7 @@ use futures::future::try_join_all;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use services::db::{self, CONFLICT, CountV2Request, ReadV2Request, SetSchemaRequest, TransactRequest};
+use services::db::{self, CONFLICT, CountRequest, ReadRequest, SetSchemaRequest, TransactRequest};
 use std::collections::BTreeMap;
 use tokio::time::Instant;
 
@@ -132,11 +132,11 @@ async fn read(client: &Client, table: &str, what: Read) -> Result<(Vec<u64>, Val
         Read::Page => json!({"table": table, "orderBy": "n", "limit": 2}),
     };
     if let Read::Count = what {
-        let count = must_succeed("a count", client.call(typed::<CountV2Request>(check.clone())).await)?.count;
+        let count = must_succeed("a count", client.call(typed::<CountRequest>(check.clone())).await)?.count;
         check["count"] = count.into();
         return Ok((vec![count as u64], check));
     }
-    let page = must_succeed("a read", client.call(typed::<ReadV2Request>(check.clone())).await)?;
+    let page = must_succeed("a read", client.call(typed::<ReadRequest>(check.clone())).await)?;
     match what {
         Read::Record(_) => check["version"] = page.versions.first().copied().unwrap_or(0).into(),
         _ => check["versions"] = page.versions.into(),

@@ -49,7 +49,7 @@ async fn take(run: &Run, name: &'static str) -> Result<Vec<Turn>, String> {
             {"op": "update", "table": "seats", "id": holder, "record": {"row": 2}, "where": "row == 1"},
             {"op": "create", "table": "tickets", "id": ticket},
         ]);
-        let request = typed::<TransactV2Request>(json!({"database": "hall", "writes": writes, "returning": true}));
+        let request = typed::<TransactRequest>(json!({"database": "hall", "writes": writes, "returning": true}));
         let reply = client.call(request).await;
         if !reply.as_ref().is_err_and(|error| error.is(&CONDITION_FAILED)) {
             let records = json!(must_succeed("a turn", reply)?.records);

@@ -47,7 +47,7 @@ const DIARY: &str = "export class Diary {
 }";
 
 fn path(endpoint: &Endpoint) -> String {
-    format!("{}/{}", endpoint.service, endpoint.public_name())
+    format!("{}/{}", endpoint.service, endpoint.name)
 }
 
 async fn create_user(owner: &Http, name: &str, bio: &str) -> Result<Value> {
@@ -75,7 +75,7 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
         ("db/Create", json!({"table": "app/members", "record": {"team": "intruder", "user": "intruder"}})),
         ("db/Create", json!({"table": "app/boards", "record": {"id": "public"}})),
         ("db/Create", json!({"table": "app/boards", "record": {"id": "quiet"}})),
-        ("db/SetRules", json!({"table": "ruled", "read": own, "create": own, "update": own, "delete": own})),
+        // No rule can open this standalone table.
         ("db/ConfigureSearch", json!({"table": "ruled", "fields": ["text"]})),
         ("search/SetRules", json!({"index": "ruled", "read": own})),
         ("space/SetRules", files.clone()),
@@ -108,7 +108,7 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
     call(owner, "db/Update", json!({"table": "app/boards", "record": pins})).await?;
     for name in [FILE, TEAM_FILE, "closed.png"] {
         call(owner, "space/Create", json!({"name": name, "object": PIXEL})).await?;
-        call(owner, "image/Upload", json!({"name": name, "base64": PIXEL, "visibility": "private"})).await?;
+        call(owner, "image/Upload", json!({"name": name, "base64": PIXEL, "private": true})).await?;
     }
     call(owner, "actor/Call", json!({"class": "Diary", "key": "victim", "method": "write", "args": SECRET})).await?;
     call(owner, "wallet/Create", json!({"id": "victim", "description": SECRET})).await?;
@@ -171,7 +171,7 @@ fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
         "table" => ["ruled", "closed", "app/ruled", "app/closed"].map(|table| json!(table)).into(),
         "database" => vec![json!("app")],
         "group_by" => vec![json!([]), json!(["text"])],
-        "writes" if endpoint.public_name() == "Transact" => transaction_writes(),
+        "writes" if endpoint.name == "Transact" => transaction_writes(),
         // These transaction preconditions hold only if the victim's records are hidden from the caller.
         "checks" => vec![
             json!([]),
@@ -265,8 +265,9 @@ async fn differences(endpoint: &Endpoint, with_victim: &[Http], without_victim: 
             if got.to_string().contains(SECRET) || !is_same {
                 found.push(format!("{} {request}: got {got}, but {expected} without the victim", endpoint.id()));
             }
-            is_valid |=
-                !["bad_body", "bad_field", "missing_field", "sign_in_required"].iter().any(|r| got["reason"] == *r);
+            is_valid |= !["bad_body", "bad_field", "unknown_field", "missing_field", "sign_in_required"]
+                .iter()
+                .any(|r| got["reason"] == *r);
         }
     }
     found.extend((!is_valid).then(|| format!("{}: no request was valid, so add values for its fields", endpoint.id())));
@@ -325,8 +326,6 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     let mut leaks = vec![];
     for service in &services {
         for entry in service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)) {
-            let newest = service.endpoints().filter(|other| other.public_name() == entry.public.public_name()).last();
-            assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "an outdated version is open");
             // `SignUp` has to reveal that the victim's email address is taken, and it would succeed in the other
             // account. So it is sent only to the victim's account.
             let without_victim = if entry.public.name == "SignUp" { &with_victim } else { &without_victim };
@@ -351,9 +350,10 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     }
     call(&victim, "space/Read", json!({"name": TEAM_FILE})).await?;
     call(&victim, "image/Link", json!({"name": TEAM_FILE})).await?;
-    for (path, body) in [("db/Read", json!({"table": "ruled"})), ("db/Read", expand), ("wallet/Read", json!({}))] {
+    for (path, body) in [("db/Read", json!({"table": "app/ruled"})), ("db/Read", expand), ("wallet/Read", json!({}))] {
         assert!(call(&victim, path, body).await?.to_string().contains(SECRET), "{path}");
     }
+    assert_eq!(reason(&victim, "db/Read", json!({"table": "ruled"})).await?, "not_allowed");
     call(&victim, "space/Read", json!({"name": FILE})).await?;
     node.check_no_panic()
 }

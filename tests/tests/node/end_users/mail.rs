@@ -30,15 +30,13 @@ async fn a_used_up_allowance_shows_in_the_request_log_and_the_doctor() -> Result
         call(&operator, "account/ReadTrace", json!({"account": "shop", "id": request["id"]})).await?.to_string();
     assert!(trace.contains("mail_not_sent") && trace.contains("email.sign_in_per_hour"), "{trace}");
 
-    // Without the edition a visitor has no share, and an unknown address is a hidden failure too.
-    for _ in 0..2 {
-        assert_eq!(reason(&visitor, "user/SendPasswordResetEmail", json!({"email": "bob@example.com"})).await?, "");
-    }
+    // An unknown address is a hidden failure too. In another account, the visitor has a new share of the mail.
+    operator.new_account("other").await?;
+    let (stranger, _) = page(&operator, "other", &["user"]).await?;
+    assert_eq!(reason(&stranger, "user/SendPasswordResetEmail", json!({"email": "bob@example.com"})).await?, "");
     let failed =
-        call(&operator, "account/RecentCalls", json!({"account": "shop", "requests": true, "failed": true})).await?;
-    assert!((0..3_usize).all(|index| failed["calls"][index]["caused_failure"] == true), "{failed}");
-    call(&owner, "user/SetSignInOptions", json!({"options": {"edition": 2027}})).await?;
-    assert_eq!(reset().await?, "");
+        call(&operator, "account/RecentCalls", json!({"account": "other", "requests": true, "failed": true})).await?;
+    assert_eq!(failed["calls"][0]["caused_failure"], true, "{failed}");
     // One of these may be the first request of a new hour.
     assert!([reset().await?, reset().await?].contains(&"too_many_mails".to_string()));
 

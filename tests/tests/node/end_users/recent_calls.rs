@@ -3,7 +3,6 @@
 use super::{PASSWORD, authenticate, call, node, page, reason, with_token};
 use anyhow::Result;
 use serde_json::json;
-use tests::{Setup, Verb};
 
 #[tokio::test]
 async fn recent_calls_show_which_access_rule_refused_a_call_and_store_no_bodies() -> Result<()> {
@@ -63,32 +62,30 @@ async fn recent_calls_show_which_access_rule_refused_a_call_and_store_no_bodies(
 }
 
 #[tokio::test]
-async fn an_error_has_its_position_and_rule_as_data_before_and_after_the_upgrade() -> Result<()> {
-    for formats in ["2-5", "2-6"] {
-        let node = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", formats).start().await?;
-        let operator = node.caller();
-        let tables = json!({"open": {"rules": {"create": "true"}, "fields": {"role": "server"}}});
-        call(&operator, "db/SetSchema", json!({"database": "app", "tables": tables})).await?;
-        let (visitor, _) = page(&operator, "", &["*"]).await?;
-        let batch = |table: &str, op: &str| {
-            let writes = json!([{"op": "create", "record": {"n": 1}}, {"op": op, "id": "a", "record": {"role": "x"}}]);
-            json!({"table": table, "writes": writes})
-        };
-        let checked = json!({"database": "app", "checks": [{"table": "open", "id": "a", "version": 7}]});
-        for (caller, path, body, failed_at) in [
-            (&visitor, "db/Batch", batch("app/open", "create"), json!({"write": 1, "rule": "fields.role"})),
-            (&visitor, "space/Delete", json!({"name": "a"}), json!({"rule": "write"})),
-            (&operator, "db/Batch", batch("notes", "update"), json!({"write": 1})),
-            (&operator, "db/Transact", checked, json!({"check": 0})),
-        ] {
-            for _attempt in 0..2 {
-                let error = caller.call_with_id(&format!("/v1/{path}"), &body, path).await?.json()?;
-                assert_eq!(error["failed_at"], failed_at, "{formats}: {error}");
-                assert!(!error["detail"].to_string().contains('{'), "{error}");
-            }
+async fn an_error_has_its_position_and_rule_as_data() -> Result<()> {
+    let node = node().await?;
+    let operator = node.caller();
+    let tables = json!({"open": {"rules": {"create": "true"}, "fields": {"role": "server"}}});
+    call(&operator, "db/SetSchema", json!({"database": "app", "tables": tables})).await?;
+    let (visitor, _) = page(&operator, "", &["*"]).await?;
+    let batch = |table: &str, op: &str| {
+        let writes = json!([{"op": "create", "record": {"n": 1}}, {"op": op, "id": "a", "record": {"role": "x"}}]);
+        json!({"table": table, "writes": writes})
+    };
+    let checked = json!({"database": "app", "checks": [{"table": "open", "id": "a", "version": 7}]});
+    for (caller, path, body, failed_at) in [
+        (&visitor, "db/Batch", batch("app/open", "create"), json!({"write": 1, "rule": "fields.role"})),
+        (&visitor, "space/Delete", json!({"name": "a"}), json!({"rule": "write"})),
+        (&operator, "db/Batch", batch("notes", "update"), json!({"write": 1})),
+        (&operator, "db/Transact", checked, json!({"check": 0})),
+    ] {
+        for _attempt in 0..2 {
+            let error = caller.call_with_id(&format!("/v1/{path}"), &body, path).await?.json()?;
+            assert_eq!(error["failed_at"], failed_at, "{error}");
+            assert!(!error["detail"].to_string().contains('{'), "{error}");
         }
-        let stored = call(&operator, "_/Outcome", json!({"id": "db/Transact"})).await?;
-        assert_eq!(stored["calls"][0]["error"]["detail"], "checks[0]: what was read from open has changed");
     }
+    let stored = call(&operator, "_/Outcome", json!({"id": "db/Transact"})).await?;
+    assert_eq!(stored["calls"][0]["error"]["detail"], "checks[0]: what was read from open has changed");
     Ok(())
 }

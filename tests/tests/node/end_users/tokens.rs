@@ -13,13 +13,14 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn open_notes(owner: &Http) -> Result<Value> {
     let own = "owner == $user";
-    call(owner, "db/SetRules", json!({"table": "notes", "read": own, "create": own})).await
+    let tables = json!({"notes": {"rules": {"read": own, "create": own}}});
+    call(owner, "db/SetSchema", json!({"database": "diary", "tables": tables})).await
 }
 
 #[tokio::test]
 async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_removed() -> Result<()> {
     let node = node().await?;
-    let (operator, notes) = (node.caller(), json!({"table": "notes"}));
+    let (operator, notes) = (node.caller(), json!({"table": "diary/notes"}));
     open_notes(&operator).await?;
     let ends = ["user/Logout", "user/LogoutAll", "user/Suspend", "user/Delete", "account/RevokeToken"];
     let end = async |(number, path): (usize, &str)| -> Result<()> {
@@ -57,7 +58,8 @@ async fn a_change_of_address_ends_only_the_streams_whose_rule_uses_it() -> Resul
     let (user, signed) = authenticate(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
     let id = &signed["user"]["id"];
     let watch = async |table: &str| user.follow("/v1/db/Watch", &json!({"table": table})).await;
-    let (mut notes, mut own, mut mail) = (watch("notes").await?, watch("app/own").await?, watch("app/mail").await?);
+    let (mut notes, mut own, mut mail) =
+        (watch("diary/notes").await?, watch("app/own").await?, watch("app/mail").await?);
     let mut expanded = user.follow("/v1/db/WatchPage", &json!({"table": "app/own", "expand": ["mail.about"]})).await?;
 
     let request = json!({"email": "ann@example.com", "subject": "Hi", "text_content": "$verification_token"});
@@ -66,7 +68,7 @@ async fn a_change_of_address_ends_only_the_streams_whose_rule_uses_it() -> Resul
     call(&user, "user/VerifyEmail", json!({"token": outbox["mails"][0]["text"]})).await?;
     assert_eq!(next_with(&mut mail, "reason").await?, "access_token_expired");
     assert_eq!(next_with(&mut expanded, "reason").await?, "access_token_expired");
-    for (table, stream) in [("notes", &mut notes), ("app/own", &mut own)] {
+    for (table, stream) in [("diary/notes", &mut notes), ("app/own", &mut own)] {
         for name in ["a", "b"] {
             call(&operator, "db/Create", json!({"table": table, "id": name, "record": {"owner": id}})).await?;
             assert_eq!(next_with(stream, "id").await?, name);
@@ -96,7 +98,7 @@ async fn next_with(stream: &mut Lines, field: &str) -> Result<String> {
 #[tokio::test]
 async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_rights() -> Result<()> {
     let node = node().await?;
-    let (operator, notes) = (node.caller(), json!({"table": "notes"}));
+    let (operator, notes) = (node.caller(), json!({"table": "diary/notes"}));
     open_notes(&operator).await?;
     for scope in ["admin", "account", "account:read", "metrics"] {
         assert_eq!(reason(&operator, "account/CreatePublishableToken", json!({"scopes": [scope]})).await?, "bad_scope");
@@ -107,7 +109,7 @@ async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_righ
     assert_eq!(reason(&page, "user/Read", json!({})).await?, "sign_in_required");
 
     let (ann, signed) = authenticate(&page, "SignUp", "ann").await?;
-    let record = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
+    let record = json!({"table": "diary/notes", "record": {"owner": signed["user"]["id"]}});
     assert_eq!(reason(&ann, "db/Create", record.clone()).await?, "insufficient_scope");
     let renewed = call(&page, "user/Refresh", json!({"session_id": signed["session_id"]})).await?;
     assert_eq!(reason(&with_token(&page, &renewed["access_token"])?, "db/Read", notes.clone()).await?, "");
@@ -140,19 +142,19 @@ async fn request_ids_are_separate_for_each_user_and_rust_callers_follow_the_rule
     let (page, _) = page(&operator, "", &["*"]).await?;
     for name in ["ann", "bob"] {
         let (user, signed) = authenticate(&page, "SignUp", name).await?;
-        let note = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
+        let note = json!({"table": "diary/notes", "record": {"owner": signed["user"]["id"]}});
         let first = user.call_with_id("/v1/db/Create", &note, "same").await?.done()?;
         assert_eq!(user.call_with_id("/v1/db/Create", &note, "same").await?.done()?, first);
 
         let client = Client::builder().node(node.listen().to_string()).token(user.token.unwrap_or_default());
         let client = client.connect().await?;
-        let read = client.call(db::ReadRequest { table: "notes".into(), ..Default::default() }).await?;
+        let read = client.call(db::ReadRequest { table: "diary/notes".into(), ..Default::default() }).await?;
         assert_eq!(read.records.iter().map(|record| &record.0["id"]).collect::<Vec<_>>(), [&first["id"]]);
         let closed = client.call(cache::GetRequest { key: "a".into() }).await.unwrap_err();
         assert_eq!(closed.answer().context("no node answered")?.reason, "closed_to_end_users");
         assert!(client.call_json("_", "Topology", &json!({})).await.is_err());
     }
-    assert_eq!(call(&operator, "db/Count", json!({"table": "notes"})).await?["count"], 2);
+    assert_eq!(call(&operator, "db/Count", json!({"table": "diary/notes"})).await?["count"], 2);
     node.check_no_panic()
 }
 

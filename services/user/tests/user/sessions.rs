@@ -1,4 +1,4 @@
-//! Sessions, magic links and second factors under edition 2027.
+//! Sessions, magic links and second factors.
 
 use super::logins::app_code;
 use super::*;
@@ -17,7 +17,7 @@ fn enroll(on: &Sandbox, user: &EndUser) -> Result<EnrollResponse> {
 }
 
 fn prove(on: &Sandbox, user: &EndUser) {
-    let mail = SendVerificationEmailV2Request::default().email(JOE.into()).subject("Hi".into());
+    let mail = SendVerificationEmailRequest::default().email(JOE.into()).subject("Hi".into());
     on.call(mail.text_content("$verification_token".into())).unwrap();
     on.call_as_user(user, VerifyEmailRequest { token: last_mail(on) }).unwrap();
 }
@@ -27,7 +27,7 @@ fn read_session(on: &Sandbox, id: &str) -> Result<ReadSessionResponse> {
 }
 
 #[test]
-fn unusable_options_are_refused_and_new_ones_wait_for_format_7() {
+fn unusable_options_are_refused() {
     let on = Sandbox::new(service());
     let set = |options| on.call(SetSignInOptionsRequest::default().options(options));
     for options in [
@@ -39,18 +39,11 @@ fn unusable_options_are_refused_and_new_ones_wait_for_format_7() {
     ] {
         refused(set(options), BAD_OPTION);
     }
-    on.set_format(sdk::Format::V6);
-    for options in [edition_2027(), everything().topic("users".into()), everything().growing_waits(Some(false))] {
-        assert!(set(options).unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
-    }
-    set(everything().edition(2026)).unwrap();
-    refresh(&on, &guest(&on).session_id).unwrap();
-    assert!(on.parked().is_empty());
 }
 
 #[test]
 fn a_sliding_session_ends_at_its_greatest_age_unless_it_is_a_guests() {
-    for (options, days) in [(edition_2027(), 30), (everything().max_session_seconds(2 * DAY as i64), 2)] {
+    for (options, days) in [(everything(), 30), (everything().max_session_seconds(2 * DAY as i64), 2)] {
         let on = joe_under(options);
         let (mut id, guest) = (login(&on, "joe", PASSWORD).unwrap().id, guest(&on).session_id);
         for day in 1..=days {
@@ -65,9 +58,26 @@ fn a_sliding_session_ends_at_its_greatest_age_unless_it_is_a_guests() {
 }
 
 #[test]
+fn only_a_limit_that_the_owner_has_set_ends_a_session_that_is_already_older() {
+    for (limit, survives) in [(0, true), (30 * DAY as i64, false)] {
+        let on = joe_under(everything().max_session_seconds(100 * DAY as i64));
+        let mut id = login(&on, "joe", PASSWORD).unwrap().id;
+        for _ in 0..8 {
+            on.advance(secs(5 * DAY));
+            id = refresh(&on, &id).unwrap().session_id;
+        }
+        enable(&on, everything().max_session_seconds(limit));
+        on.advance(secs(6 * DAY));
+        assert_eq!(refresh(&on, &id).is_ok(), survives);
+        on.advance(secs(DAY));
+        refused(refresh(&on, &id), SESSION_ENDED);
+    }
+}
+
+#[test]
 fn a_session_id_is_valid_until_its_successor_is_used_and_then_ends_the_session() {
     for replaced in 0..2 {
-        let on = joe_under(edition_2027());
+        let on = joe_under(everything());
         let first = sign_in(&on, PASSWORD).unwrap();
         let [kept, lost] = [(); 2].map(|()| refresh(&on, &first.session_id).unwrap().session_id);
         read_session(&on, &kept).unwrap();
@@ -86,7 +96,7 @@ fn a_session_id_is_valid_until_its_successor_is_used_and_then_ends_the_session()
 
 #[test]
 fn a_successor_stands_for_its_session_in_links_and_logouts() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     let id = refresh(&on, &sign_in(&on, PASSWORD).unwrap().session_id).unwrap().session_id;
     assert!(!follow_link(&on, &mailed_link(&on, JOE, ""), &id).unwrap().password_removed);
     on.call(LogoutRequest { session_id: id.clone() }).unwrap();
@@ -95,7 +105,7 @@ fn a_successor_stands_for_its_session_in_links_and_logouts() {
 
 #[test]
 fn both_kinds_of_magic_link_last_ten_minutes() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     for (age, works) in [(599, true), (600, false)] {
         let (from_server, from_page) = (magic_token(&on), mailed_link(&on, "ada@example.com", ""));
         assert!(last_mail(&on).contains("within 10 minutes"));
@@ -106,7 +116,7 @@ fn both_kinds_of_magic_link_last_ten_minutes() {
 
 #[test]
 fn a_link_removes_a_password_only_when_it_is_asked_to() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     let token = mailed_link(&on, JOE, "");
     refused(follow_link(&on, &token, ""), PASSWORD_NEEDED);
     login(&on, "joe", PASSWORD).unwrap();
@@ -116,7 +126,7 @@ fn a_link_removes_a_password_only_when_it_is_asked_to() {
 
 #[test]
 fn a_mail_scanners_visit_does_not_let_a_user_add_a_second_factor() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     verify_by_link(&on, JOE);
     let joe = signed_in_joe(&on);
     refused(enroll(&on, &joe), EMAIL_NOT_VERIFIED);
@@ -129,7 +139,7 @@ fn no_way_of_signing_in_avoids_a_required_second_factor() {
     let (on, provider) = oidc::with_provider();
     let sign_up = |email: &str| on.call(SignUpRequest::default().email(email.into()).password(STRONG.into()));
     let older = sign_up(JOE).unwrap();
-    enable(&on, edition_2027().guests(false).require_second_factor(true));
+    enable(&on, everything().guests(false).require_second_factor(true));
     for signed_in in [
         refresh(&on, &older.session_id),
         sign_in(&on, STRONG),
@@ -145,13 +155,13 @@ fn no_way_of_signing_in_avoids_a_required_second_factor() {
     }
     refused(login(&on, &older.user.username, STRONG), SECOND_FACTOR_REQUIRED);
     refused(on.call(magic_link()), SECOND_FACTOR_REQUIRED);
-    enable(&on, edition_2027());
+    enable(&on, everything());
     assert!(!refresh(&on, &older.session_id).unwrap().needs_second_factor);
 }
 
 #[test]
 fn only_the_session_that_sets_up_a_required_factor_survives_and_a_reset_keeps_the_factor() {
-    let on = joe_under(edition_2027().guests(false).require_second_factor(true));
+    let on = joe_under(everything().guests(false).require_second_factor(true));
     let [own, other] = [(); 2].map(|()| sign_in(&on, PASSWORD).unwrap());
     let joe = authenticate(&on, &own.access_token).unwrap();
     prove(&on, &joe);
@@ -169,11 +179,11 @@ fn only_the_session_that_sets_up_a_required_factor_survives_and_a_reset_keeps_th
 
 #[test]
 fn setting_up_a_required_factor_also_ends_sessions_that_are_older_than_the_option() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     let [own, other] = [(); 2].map(|()| sign_in(&on, PASSWORD).unwrap());
     let joe = authenticate(&on, &own.access_token).unwrap();
     prove(&on, &joe);
-    enable(&on, edition_2027().guests(false).require_second_factor(true));
+    enable(&on, everything().guests(false).require_second_factor(true));
     let code = app_code(&enroll(&on, &joe).unwrap().secret, 1);
     read_session(&on, &other.session_id).unwrap();
     assert!(on.call_as_user(&joe, VerifyTotpRequest { user_id: "1".into(), code }).unwrap().success);
@@ -183,7 +193,7 @@ fn setting_up_a_required_factor_also_ends_sessions_that_are_older_than_the_optio
 
 #[test]
 fn a_replaced_id_ends_its_session_and_neither_stops_a_link_nor_stands_for_the_password() {
-    let on = joe_under(edition_2027());
+    let on = joe_under(everything());
     let first = sign_in(&on, PASSWORD).unwrap().session_id;
     let newest = (0..2).fold(first.clone(), |id, _| refresh(&on, &id).unwrap().session_id);
     refused(follow_link(&on, &mailed_link(&on, JOE, ""), &first), PASSWORD_NEEDED);
