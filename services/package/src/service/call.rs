@@ -8,6 +8,7 @@ use sdk::end_user::EndUser;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_function::{EndpointCall, Loaded};
+use service_support_guest::endpoint::BUILT_IN_FIELDS;
 use service_support_guest::http::user_header;
 use service_support_guest::reader::Reader;
 use service_support_guest::run::hide_details;
@@ -35,7 +36,14 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
     let limit = &active.limit.clone();
     let declared = Arc::new(Declared { active, of_code: OnceLock::new(), user: end_user.clone(), reader });
     let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
-    let admitted = declared.active.admit(request);
+    let has_built_in_fields = context.scopes.iter().any(|scope| scope == BUILT_IN_FIELDS);
+    let admit = move |declaration: &Compiled, request: Map<String, Value>| {
+        if !has_built_in_fields {
+            declaration.check_declared(&request)?;
+        }
+        declaration.admit(request)
+    };
+    let admitted = admit(&declared.active, request);
     let function = &main_function(&project);
     let call = EndpointCall { function, endpoint, contract, user: caller, fingerprint: &fingerprint, limit };
     let response = if worker_seconds > 0 {
@@ -50,7 +58,7 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
         let body = admitted.map(|mut request| {
             move |main: Arc<Loaded>| async move {
                 if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, caller).await? {
-                    request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
+                    request = admit(declared.of_code.get_or_init(|| own), parse(&json)?)?;
                 }
                 Ok::<_, Error>(exact::print(format!(
                     "[\"{endpoint}\",{request},{},{}]",

@@ -88,14 +88,15 @@ impl Compiled {
         })
     }
 
+    /// Refuses a request with a field that its schema does not declare.
+    pub fn check_declared(&self, request: &Map<String, Value>) -> Result<()> {
+        let Some(path) = self.request_schema.undeclared_field(request) else { return Ok(()) };
+        Err(UNKNOWN_FIELD.refuse(format!("unknown field `{path}`: the endpoint's schema does not declare it")))
+    }
+
     /// Returns the request with its defaults, if it then fits its schema. As for built-in endpoints, a null stands for a
     /// missing value, unless the schema admits it.
     pub fn admit(&self, request: Map<String, Value>) -> Result<Value> {
-        if let Some(path) = self.request_schema.undeclared_field(&request) {
-            return Err(
-                UNKNOWN_FIELD.refuse(format!("unknown field `{path}`: the endpoint's schema does not declare it"))
-            );
-        }
         match nulls::without_refused(&self.request_schema.root, &request) {
             Some(without_nulls) => self.admit_as_given(request).or_else(|_| self.admit_as_given(without_nulls)),
             None => self.admit_as_given(request),

@@ -2,6 +2,7 @@
 
 use super::*;
 use sdk::end_user::EndUser;
+use service_support_guest::endpoint::BUILT_IN_FIELDS;
 use service_support_guest::engine::{HostCall, Report};
 use service_support_guest::http::HttpResponse;
 use service_support_guest::testing::{engine, responded};
@@ -171,6 +172,13 @@ fn an_object_with_properties_is_closed_at_every_depth_for_every_sender() {
             assert_eq!(rooms.payments().0 - runs, usize::from(unknown.is_none()), "{request}");
         }
     }
+}
+
+#[test]
+fn an_endpoint_gets_the_fields_that_a_built_in_service_sends_without_declaring_them() {
+    let context = Context { scopes: vec![BUILT_IN_FIELDS.into()], ..Context::default() };
+    let call = book(json!({"request": {"properties": {"email": {}}}}), r#"{"username":"ann"}"#).context(context);
+    assert_eq!(Installed::new().package.call(call.endpoint("Echo".into())).unwrap().json, r#"{"username":"ann"}"#);
 }
 
 #[test]

@@ -20,6 +20,10 @@ pub const PROJECT_PREFIX: &str = "commons-api-";
 /// A mark among the scopes of a call, with which they allow only endpoints that read. No token can have it.
 #[doc(hidden)]
 pub const ONLY_READS: &str = "~only-reads";
+/// A mark among the scopes of a call whose fields a built-in service has chosen, as for `before_sign_up`. An endpoint
+/// need not declare them all. No token can have it.
+#[doc(hidden)]
+pub const BUILT_IN_FIELDS: &str = "~built-in-fields";
 
 /// What a package has declared about an endpoint.
 pub trait Contract: Send + Sync {
