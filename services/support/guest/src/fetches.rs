@@ -135,7 +135,7 @@ impl Fetches {
         fetch.pieces.push(piece.clone());
         if has_more {
             // The code may answer the status with a payment, and never read the body.
-            if fetch.pieces.len() == 1 && fetch.has_failed() && effects.lock().pass.protects_payments() {
+            if fetch.pieces.len() == 1 && fetch.has_failed() {
                 effects.lock().pass.observe(fetch.clone());
             }
             effects.lock().pass.add(Entry::Tape(Default::default()));

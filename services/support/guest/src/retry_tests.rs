@@ -38,8 +38,10 @@ const CASES: &[Case] = &[
     ("finally", &["ok idle POST"], &[Mutant::NeverSupersede]),
     ("second order", &["stopped new orders POST", "ok new POST orders"], &[Mutant::BranchAnyWrite]),
     ("other table", &["ok new errors POST orders", "ok new POST orders"], &[]),
-    ("status and refund", &["stopped error Credit POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
-    ("late read", &["stopped sent POST", "ok sent POST"], &[Mutant::ReplayOverwrittenRead]),
+    ("status and refund", &["stopped error Credit", "ok sent POST"], &[Mutant::IgnorePayments]),
+    ("refused refund", &["stopped error log POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
+    ("late read", &["stopped sent POST", "ok sent POST"], &[]),
+    ("copied read", &["stopped sent error POST", "ok sent POST sent"], &[Mutant::ReplayOverwrittenRead]),
     ("waiting", &["stopped waiting", "ok new Debit"], &[]),
     ("own mark", &["ok done Debit"], &[]),
     ("claim", &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
@@ -99,6 +101,9 @@ impl State {
     }
 
     fn write(&mut self, endpoint: &str, request: &Value) -> Result<()> {
+        if endpoint == "Refuse" {
+            return Err(Reason::bad_request("insufficient_credit").because("empty"));
+        }
         if endpoint != "Update" {
             self.effects.push(request["table"].as_str().unwrap_or(endpoint).into());
             return Ok(());
@@ -223,6 +228,11 @@ impl Code<'_> {
             "finally" => self.set("idle").await?,
             "status and read" => drop(self.status("jobs").await?),
             "late read" => self.set(&self.status("orders").await?).await?,
+            "copied read" => self.create(&self.status("orders").await?, true).await?,
+            "refused refund" if !is_sent => match self.pay("Refuse", "").await {
+                Err(error) if error.is_refusal() => self.create("log", false).await?,
+                other => other?,
+            },
             "status and refund" if !is_sent => self.pay("Credit", "").await?,
             _ => {}
         }

@@ -292,9 +292,10 @@ fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String
     sandbox.call(Enter::<World>::default()).unwrap();
     let cx = world.lock().cx.take().unwrap();
     let (mut attempts, mut successes) = ([None, None], 0);
+    let retries_late = !(seed as usize / programs.len()).is_multiple_of(2);
     for step in 0..STEPS_MAX {
         world.lock().step = step;
-        if attempts.iter().all(Option::is_none) {
+        if retries_late && attempts.iter().all(Option::is_none) {
             // Weeks pass, in which every request id expires that the journal does not extend.
             let invocation = replies::entity_of("guest", "one");
             let kept = sandbox.call(Extend::<World> { invocation, ..Default::default() }).unwrap();

@@ -13,7 +13,7 @@ use crate::settings::Settings;
 use crate::visitors;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use sdk::{Result, Sandbox, Service, Tx};
+use sdk::{Read, Result, Sandbox, Service, Tx};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use wire::endpoint::{decode, encode};
@@ -122,7 +122,7 @@ fn after_failed_debit(json: &str) -> [(Sandbox, World); 2] {
 
 #[test]
 fn entries_keep_their_positions() {
-    let stored: Vec<Entry> = decode(&[3, 6, 14, 251, 0xd6, 0x0f, 15]).unwrap();
+    let stored: Vec<Entry> = decode(&[1, 3, 6, 14, 251, 0xd6, 0x0f, 15]).unwrap();
     assert_eq!(stored, [Entry::Inherited, Entry::Reserved(2027), Entry::Branch]);
 }
 
