@@ -14,8 +14,8 @@
 //! | [`Origin::Job`] | ` job ID`, or a guest's key | 7 days |
 //!
 //! The id of a handler's inner call is the handler's id, a space and a number, so it has the same origin. A guest's key
-//! does not show whether a session or a job started the guest (a function or an app). Since format 5, a tag does.
-//! Since format 7, a tag also shows that the guest serves a visitor, and [`sdk::retain`] extends the ids of failed work.
+//! does not show whether a session or a job started the guest (a function or an app). A tag does, and also shows
+//! that the guest serves a visitor. [`sdk::retain`] extends the ids of failed work.
 
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
@@ -100,8 +100,7 @@ impl<'a> CallId<'a> {
         CallId { origin: Origin::Session, key: format!(" {random:032x}").into() }
     }
 
-    /// Returns the id of a call that a guest (a function or an app) makes. An `origin` other than [`Origin::Guest`]
-    /// needs format 5, and [`Origin::EndUser`] needs format 7.
+    /// Returns the id of a call that a guest (a function or an app) makes.
     pub fn guest(digest: &str, origin: Origin) -> CallId<'static> {
         CallId { origin, key: format!(" guest {digest}").into() }
     }
@@ -224,7 +223,6 @@ mod tests {
         ];
         for (id, key, origin) in rows {
             assert_eq!((id.key(), id.origin()), (key.as_str(), origin));
-            // An older node would store a tag as part of the key.
             let needs_tag = key.starts_with(" guest") && origin != Origin::Guest;
             let sent = RequestId::from(id);
             assert_eq!(sent != caller(&key), needs_tag, "{sent:?}");

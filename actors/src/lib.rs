@@ -37,14 +37,15 @@ pub mod peers;
 mod protocol;
 mod pubsub;
 mod registry;
-mod released;
 pub mod requests;
 pub mod ring;
 pub mod router;
 mod rows;
 pub mod shard;
+mod stored_name;
 pub mod system;
 #[cfg(test)]
 mod test_service;
 pub mod trace;
 pub mod unbuilt;
+pub mod upgrade;

@@ -54,8 +54,6 @@ pub enum Mutant {
     ShareSagaId,
     /// An entry's range deletions also delete the rows that were written after them (P3).
     RangeDeletesLast,
-    /// A retry is not recognised if its idempotency record was hashed with another format's algorithm (P5).
-    OneKindOfHash,
     /// A clock that is ahead of the wall clock follows only the groups on its own node (P13).
     IgnorePeerTimes,
 }

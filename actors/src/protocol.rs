@@ -54,13 +54,11 @@ pub(crate) enum PeerRequest {
     Table(GroupsRequest),
     /// Runs one bounded step of a task on an account's rows. The flag says whether the step writes.
     AccountData(bool, GroupsRequest),
-    /// Runs one step of an audit. The flag says whether the step writes. This variant exists since format 5.
+    /// Runs one step of an audit. The flag says whether the step writes.
     Audit(bool, GroupsRequest),
-    /// Claims a request id for the version of an endpoint whose name is the body. This variant exists since format 6.
-    Claim(CallRequest),
-    /// Asks for the latest recorded time, if it is ahead of the receiver's wall clock. This variant exists since format 6.
+    /// Asks for the latest recorded time, if it is ahead of the receiver's wall clock.
     RecordedTime,
-    /// Asks for the receiver's wall clock, because the sender's has jumped. This variant exists since format 7.
+    /// Asks for the receiver's wall clock, because the sender's has jumped.
     ClockVote,
 }
 

@@ -208,7 +208,7 @@ impl Tracer {
     pub(crate) fn open(&self, call: &Call, name: &'static str) -> OpenSpan<'_> {
         let span = Flags::of(&call.trace).is_sampled.then(|| {
             let span = self.span(call.trace, call.account.clone(), name.into(), monotonic_now());
-            let attributes = vec![("endpoint", format!("{}.{}", call.endpoint.service, call.endpoint.public_name()))];
+            let attributes = vec![("endpoint", format!("{}.{}", call.endpoint.service, call.endpoint.name))];
             Box::new(Span { error: ABANDONED.into(), attributes, ..span })
         });
         OpenSpan { tracer: self, parent: call.trace, span }

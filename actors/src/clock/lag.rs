@@ -91,7 +91,7 @@ pub(super) enum Mutant {
 
 /// Watches the wall clock for forward jumps, and decides whether to follow them.
 pub(super) struct Stepper {
-    /// Whether the cluster's format allows steps.
+    /// Whether steps are allowed. They are not while an upgrade is pending.
     pub can_step: bool,
     pub mutant: Option<Mutant>,
     /// How long the machine had slept when the clock last had no lag. Only later sleep explains a lag.
@@ -201,7 +201,7 @@ impl Stepper {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockLag {
     pub behind: Duration,
-    /// It is `None` while the cluster's format allows no step.
+    /// It is `None` while an upgrade is pending.
     verdict: Option<Verdict>,
 }
 

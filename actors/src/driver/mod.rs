@@ -133,7 +133,7 @@ impl ShardDriver {
         self
     }
 
-    /// Sets the cluster's active format for all commands that run from now on. The initial format is 3.
+    /// Sets the cluster's active format for all commands that run from now on. It is initially the newest.
     pub fn set_format(&mut self, format: Format) {
         self.shard.set_format(format);
     }

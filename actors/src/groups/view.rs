@@ -138,7 +138,7 @@ impl ClusterView {
 
     /// Whether the cluster's time must be learned from the other nodes, because the wall clock does not show it (P13).
     pub(crate) fn needs_peer_times(&self) -> bool {
-        !self.is_alone() && self.meta().active >= wire::Format::V6 && self.clock.may_have_lead()
+        !self.is_alone() && self.clock.may_have_lead()
     }
 
     /// Records that `node` rejected a call for `group` and named `leader` as the node to try.

@@ -1,7 +1,8 @@
 //! Encodes the bodies that nodes send to each other.
 //!
 //! A body is binary when both nodes have the same types for its endpoint, as their schema hashes show. Otherwise it is
-//! JSON, so that nodes of different releases can talk to each other.
+//! JSON, so that nodes of different releases can talk to each other. A JSON request has only the fields that are set, and
+//! a node refuses one with a field that it lacks.
 
 use super::ServiceEntry;
 use bytes::Bytes;
@@ -35,7 +36,7 @@ impl ServiceEntry {
     pub(crate) fn encode_request(&self, endpoint: &Endpoint, body: &Bytes, codec: Codec) -> Result<Body, Error> {
         match codec {
             Codec::Binary => Ok(self.binary(endpoint, body)),
-            Codec::Json => Ok(to_json(endpoint.request, (endpoint.request_to_json)(body)?)),
+            Codec::Json => Ok(to_body(&endpoint.request_without_defaults(body)?)),
         }
     }
 
@@ -47,7 +48,9 @@ impl ServiceEntry {
                 Err(reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"))
             }
             Body::Json(text) => {
-                let (request, _) = coerce_request(endpoint, parse(&text.0)?)?;
+                let json = parse(&text.0)?;
+                endpoint.check_peer_json(&json)?;
+                let request = coerce_request(endpoint, json)?;
                 Ok(((endpoint.request_from_json)(request)?.into(), Codec::Json))
             }
         }
@@ -56,7 +59,10 @@ impl ServiceEntry {
     pub(crate) fn encode_reply(&self, endpoint: &Endpoint, reply: &Bytes, codec: Codec) -> Result<Body, Error> {
         match codec {
             Codec::Binary => Ok(self.binary(endpoint, reply)),
-            Codec::Json => Ok(to_json(endpoint.response, (endpoint.response_to_json)(reply).map_err(ran)?)),
+            Codec::Json => {
+                let strict = (endpoint.response_to_json)(reply).map_err(ran)?;
+                Ok(to_body(&Coercer::of(&(endpoint.response)()).render(strict)))
+            }
         }
     }
 
@@ -65,7 +71,8 @@ impl ServiceEntry {
             // A binary reply uses the same type versions as the request, which are those of this binary.
             Body::Binary { bytes, .. } => Ok(bytes.0.into()),
             Body::Json(text) => {
-                let json = parse(&text.0).and_then(|json| coerce(endpoint.response, json)).map_err(ran)?;
+                let schema = Coercer::of(&(endpoint.response)());
+let json = parse(&text.0).and_then(|json| coerce(&schema, json)).map_err(ran)?;
                 (endpoint.response_from_json)(json).map(Bytes::from).map_err(ran)
             }
         }
@@ -103,31 +110,23 @@ impl ServiceEntry {
     }
 }
 
-/// Converts a value to the JSON form that ingress uses. That form tolerates differences in fields, because missing ones
-/// get their defaults.
-fn to_json(schema: fn() -> Value, strict: Value) -> Body {
-    Body::Json(wire::Bytes(wire::exact::print(Coercer::of(&schema()).render(strict).to_string()).into_bytes()))
+fn to_body(json: &Value) -> Body {
+    Body::Json(wire::Bytes(wire::exact::print(json.to_string()).into_bytes()))
 }
 
-/// Returns whether a request has a `context` outside its schema.
-pub(crate) fn has_context(endpoint: &Endpoint, body: &Bytes) -> Result<bool, Error> {
-    Ok(coerce_request(endpoint, (endpoint.request_to_json)(body)?)?.1)
-}
-
-/// Coerces a request and keeps its `context`. It also returns whether there was one.
-fn coerce_request(endpoint: &Endpoint, json: Value) -> Result<(Value, bool), Error> {
+/// Coerces a request and keeps its `context`.
+fn coerce_request(endpoint: &Endpoint, json: Value) -> Result<Value, Error> {
     let contexts = CONTEXT_PARENTS.map(|parent| json.pointer(parent).and_then(|object| object.get(CONTEXT)).cloned());
-    let (mut request, mut has_context) = (coerce(endpoint.request, json)?, false);
+    let mut request = coerce(endpoint.request_schema(), json)?;
     for (parent, context) in CONTEXT_PARENTS.into_iter().zip(contexts) {
         if let (Some(Value::Object(fields)), Some(context)) = (request.pointer_mut(parent), context)
             && !context.is_null()
             && !fields.contains_key(CONTEXT)
         {
             fields.insert(CONTEXT.into(), context);
-            has_context = true;
         }
     }
-    Ok((request, has_context))
+    Ok(request)
 }
 
 fn parse(text: &[u8]) -> Result<Value, Error> {
@@ -135,10 +134,9 @@ fn parse(text: &[u8]) -> Result<Value, Error> {
     wire::exact::parse(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))
 }
 
-fn coerce(schema: fn() -> Value, mut json: Value) -> Result<Value, Error> {
-    let coercer = Coercer::of(&schema());
-    wire::exact::restrict(&mut json, &coercer, wire::Formats::KNOWN.newest);
-    coercer.coerce(json, Origin::Json).map_err(Error::from)
+fn coerce(schema: &Coercer, mut json: Value) -> Result<Value, Error> {
+    wire::exact::restrict(&mut json, schema);
+    schema.coerce(json, Origin::Json).map_err(Error::from)
 }
 
 /// Marks an error as having occurred after the call ran: the call succeeded, but its reply cannot be converted.

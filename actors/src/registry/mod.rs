@@ -1,7 +1,6 @@
 //! The services that this binary contains, each with its supervisor and the mailboxes of its shards.
 
 pub(crate) mod codec;
-pub(crate) mod versions;
 
 use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::SupervisorMessage;
@@ -28,8 +27,6 @@ pub(crate) struct ServiceEntry {
     pub supervisor: ActorRef<SupervisorMessage>,
     /// One mailbox for each data group.
     pub mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
-    /// The rules of the endpoints whose calls may have to claim their request id.
-    pub claim_rules: LookupMap<&'static str, versions::ClaimRule>,
     /// The endpoints of `definition` by name. A lookup in `definition` is a linear search, and a service may have a
     /// hundred endpoints.
     endpoints: LookupMap<&'static str, (Endpoint, Run)>,
@@ -100,17 +97,7 @@ impl ServiceEntry {
         let schema_hashes = definition.endpoints().map(|endpoint| (endpoint.name, OnceLock::new())).collect();
         let entry = |endpoint: &Endpoint| Some((endpoint.name, definition.run(endpoint.name)?.clone()));
         let endpoints = definition.endpoints().filter_map(entry).collect();
-        let rule = |endpoint: &Endpoint| Some((endpoint.name, versions::claim_rule(&definition, endpoint)?));
-        let claim_rules = definition.endpoints().filter_map(rule).collect();
-        ServiceEntry {
-            claim_rules,
-            tables: definition.tables().into(),
-            definition,
-            supervisor,
-            mailboxes,
-            endpoints,
-            schema_hashes,
-        }
+        ServiceEntry { tables: definition.tables().into(), definition, supervisor, mailboxes, endpoints, schema_hashes }
     }
 
     pub(crate) fn name(&self) -> &'static str {

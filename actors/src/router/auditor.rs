@@ -10,13 +10,13 @@ use crate::clock::monotonic_now;
 use crate::rows::{Committed, engine_error};
 use crate::system::losses::store::{AuditState, HOME, first_open};
 use crate::system::losses::{self, Loss, audit};
+use crate::upgrade;
 use cluster::meta::Meta;
 use futures::future::{Either, select};
 use sdk::Error;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::{Interval, MissedTickBehavior};
-use wire::Format;
 
 /// How often the task looks for work.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -36,7 +36,7 @@ pub(super) fn start(router: &Router) {
             ticks.tick().await;
             let Some(router) = router.upgrade() else { return };
             let (meta, now) = (router.meta(), monotonic_now());
-            if !losses::is_possible(&meta) || meta.active < Format::V5 || now < retry_at {
+            if !losses::is_possible(&meta) || upgrade::is_pending(&meta) || now < retry_at {
                 continue;
             }
             let result = match read_home(&router) {

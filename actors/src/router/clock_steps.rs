@@ -7,11 +7,11 @@ use crate::clock::lag::Vote;
 use crate::clock::monotonic_now;
 use crate::groups::view::ClusterView;
 use crate::protocol::{self, PeerRequest};
+use crate::upgrade;
 use futures::future::join_all;
 use rand::Rng;
 use sdk::{Error, Time};
 use std::time::Duration;
-use wire::Format;
 use wire::error::reasons::CLOCK_OFF;
 use wire::ids::NodeId;
 
@@ -53,10 +53,9 @@ impl Router {
     }
 }
 
-/// Returns whether every node can vote on a step, and read its record.
+/// Returns whether the record of a step may be written.
 fn can_step(cluster: &ClusterView) -> bool {
-    // Gate: steps of the clock.
-    cluster.meta().active >= Format::V7
+    !upgrade::is_pending(&cluster.meta())
 }
 
 async fn run_round(cluster: &ClusterView, by_operator: bool) {

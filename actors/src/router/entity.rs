@@ -15,7 +15,7 @@ use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
 use crate::registry::codec::Codec;
-use crate::shard::{CLAIMED, RunCommand, is_sessions_full};
+use crate::shard::{RunCommand, is_sessions_full};
 use crate::system::hot::HotEntities;
 use bytes::Bytes;
 use sdk::runtime::Run;
@@ -40,8 +40,6 @@ pub(super) enum RunEntity {
     Query(RunQuery),
     /// A query that waits until its reply changes.
     Follow(Follow),
-    /// The empty command of a [claim](super::claim).
-    Claim,
 }
 
 /// A reply, and whether it may be stale.
@@ -71,7 +69,6 @@ impl EntityCall<'_> {
             RunEntity::Query(_) | RunEntity::Follow(_) => Safety::ReadOnly,
             RunEntity::Command(_) if self.call.request_id != RequestId::None => Safety::Idempotent,
             RunEntity::Command(_) => Safety::AtMostOnce,
-            RunEntity::Claim => Safety::Idempotent,
         }
     }
 
@@ -82,7 +79,7 @@ impl EntityCall<'_> {
     /// Returns the deadline for one attempt on another node.
     fn remote_deadline(&self, retries: &Retries<'_>) -> Instant {
         match &self.run {
-            RunEntity::Command(_) | RunEntity::Claim => self.call.deadline,
+            RunEntity::Command(_) => self.call.deadline,
             RunEntity::Query(_) => retries.attempt_deadline(2 * READ_ATTEMPT),
             RunEntity::Follow(follow) => retries.attempt_deadline(follow.timeout + 2 * READ_ATTEMPT),
         }
@@ -95,7 +92,6 @@ impl EntityCall<'_> {
         let request = CallRequest { header, request_id: call.request_id.clone(), entity: entity.to_string() };
         protocol::encode(&match run {
             RunEntity::Command(_) => PeerRequest::Command(request),
-            RunEntity::Claim => PeerRequest::Claim(request),
             RunEntity::Query(_) => PeerRequest::Query(request),
             RunEntity::Follow(Follow { seen, timeout, .. }) => {
                 let seen = service.encode_reply(&call.endpoint, seen, codec)?;
@@ -103,13 +99,6 @@ impl EntityCall<'_> {
             }
         })
     }
-}
-
-/// Returns the call and the empty command with which a shard stores a claim.
-pub(super) fn claim_command(mut claim: Call) -> (Call, RunCommand) {
-    (claim.endpoint.key, claim.endpoint.frees) = ("", true);
-    let run: RunCommand = Arc::new(|_, _| Err(CLAIMED.because("")));
-    (claim, run)
 }
 
 /// Routes commands, queries and live queries.
@@ -255,10 +244,6 @@ impl EntityRouter {
             RunEntity::Command(run) => {
                 self.local.command(service, *group, call.clone(), entity.clone(), run.clone()).await.map(fresh)
             }
-            RunEntity::Claim => {
-                let (claim, run) = claim_command(call.clone());
-                boxed(|| self.local.command(service, *group, claim, entity.clone(), run)).await.map(fresh)
-            }
             RunEntity::Query(run) => self.local.query(service, *group, entity, call, run, until).await,
             RunEntity::Follow(follow) => {
                 boxed(|| self.live_queries.wait(service, *group, entity, call, follow)).await.map(fresh)
@@ -310,7 +295,7 @@ impl EntityRouter {
             match response.result {
                 Ok(PeerReply { body, stale }) => {
                     match &target.run {
-                        RunEntity::Command(_) | RunEntity::Claim => cluster.set_leader_hint(group, node),
+                        RunEntity::Command(_) => cluster.set_leader_hint(group, node),
                         // The local replicas may be behind the other node's reply, so the next local read must be
                         // linearizable.
                         RunEntity::Follow(follow) => follow.trusted.clear(),

@@ -11,8 +11,7 @@ use crate::groups::view::ClusterView;
 use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
-use crate::registry::codec::{Codec, has_context};
-use crate::released::{earlier_version, keeps_context_since, schema_in_format_4};
+use crate::registry::codec::Codec;
 use crate::system::account_data::ACCOUNT_SERVICE;
 use sdk::Error;
 use std::collections::BTreeMap;
@@ -21,7 +20,7 @@ use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::ids::NodeId;
-use wire::rpc::{Body, RequestId};
+use wire::rpc::RequestId;
 use wire::{Kind, Outcome};
 
 /// A node that failed to respond is the last choice for this long afterwards.
@@ -74,19 +73,6 @@ impl Forwarder {
 
     /// Runs the call on a node that runs its service.
     pub(super) async fn call(&self, service: &Arc<ServiceEntry>, call: Call) -> Result<Answer, Error> {
-        let endpoint = call.endpoint.clone();
-        let active = self.cluster.meta().active;
-        let Some(earlier) = earlier_version(&endpoint, active) else {
-            return self.call_any_node(service, call).await;
-        };
-        let earlier = service.endpoint(earlier)?.0.clone();
-        let body = (earlier.request_from_json)((endpoint.request_to_json)(&call.body)?)?.into();
-        let answer = self.call_any_node(service, Call { endpoint: earlier.clone(), body, ..call }).await?;
-        let Answer::Reply(reply) = answer else { return Ok(answer) };
-        Ok(Answer::Reply((endpoint.response_from_json)((earlier.response_to_json)(&reply)?)?.into()))
-    }
-
-    async fn call_any_node(&self, service: &Arc<ServiceEntry>, call: Call) -> Result<Answer, Error> {
         let kind = call.endpoint.kind;
         let safety = match &call.request_id {
             _ if kind == Kind::Local => Safety::ReadOnly,
@@ -129,7 +115,7 @@ impl Forwarder {
         }
     }
 
-    /// Makes one attempt on `node`, and repeats it in another form if the node has another version of the types.
+    /// Makes one attempt on `node`, and repeats it as JSON if the node has another version of the types.
     async fn send(
         &self,
         service: &Arc<ServiceEntry>,
@@ -139,13 +125,10 @@ impl Forwarder {
         has_time_left: bool,
     ) -> Result<Answer, Failure> {
         let is_stream = call.endpoint.kind == Kind::Stream;
-        let (mut codec, mut earlier_schema) = (Codec::Binary, None);
+        let mut codec = Codec::Binary;
         loop {
             let load = self.add_load(node);
-            let body = match earlier_schema {
-                Some(schema) => Body::Binary { schema, bytes: wire::Bytes(call.body.to_vec()) },
-                None => service.encode_request(&call.endpoint, &call.body, codec).map_err(Failure::fatal)?,
-            };
+            let body = service.encode_request(&call.endpoint, &call.body, codec).map_err(Failure::fatal)?;
             let header = CallHeader::new(call, body);
             let request = CallRequest { header, request_id: call.request_id.clone(), entity: String::new() };
             let request = if is_stream { PeerRequest::OpenStream(request) } else { PeerRequest::Run(request) };
@@ -167,13 +150,7 @@ impl Forwarder {
             };
             match result {
                 Ok(answer) => return Ok(answer),
-                Err(error) if error.is(&reasons::OTHER_SCHEMA) && codec == Codec::Binary => {
-                    match self.check_json_is_safe(call, node) {
-                        Ok(()) => (codec, earlier_schema) = (Codec::Json, None),
-                        Err(failure) if earlier_schema.is_some() => return Err(failure),
-                        Err(failure) => earlier_schema = Some(schema_in_format_4(call).ok_or(failure)?),
-                    }
-                }
+                Err(error) if error.is(&reasons::OTHER_SCHEMA) && codec == Codec::Binary => codec = Codec::Json,
                 Err(error) => {
                     let retryable = error.outcome == Outcome::NotRun
                         && [reasons::NOT_RUN, reasons::STOPPING, reasons::OVERLOADED].iter().any(|r| error.is(r));
@@ -181,19 +158,6 @@ impl Forwarder {
                 }
             }
         }
-    }
-
-    /// Rejects a call that has a `context` if format 5 is not active, because an older node drops that field from a
-    /// JSON request. A function would then run without its request id, and a retry would repeat its writes. The failure
-    /// is retryable, so that an upgraded node can take the call.
-    fn check_json_is_safe(&self, call: &Call, node: NodeId) -> Result<(), Failure> {
-        let is_upgraded = self.cluster.meta().active >= keeps_context_since(&call.endpoint);
-        if is_upgraded || !has_context(&call.endpoint, &call.body).map_err(Failure::fatal)? {
-            return Ok(());
-        }
-        let service = call.endpoint.service;
-        let detail = format!("{node} runs {service} with an earlier release: upgrade a node that runs {service}");
-        Err(Failure { error: reasons::UPGRADE_PENDING.refuse(detail), leader_hint: None, retryable: true, free: true })
     }
 
     fn nodes_running(&self, service: &ServiceEntry) -> Vec<NodeId> {

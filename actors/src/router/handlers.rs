@@ -231,11 +231,7 @@ impl Caller for HandlerCaller {
     }
 
     fn wait_for_messages(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            if self.router.parts.handlers.context.is_active(wire::Format::V5) {
-                self.router.parts.system.wait_for_messages(self.service).await;
-            }
-        })
+        Box::pin(self.router.parts.system.wait_for_messages(self.service))
     }
 
     fn time_left(&self) -> Option<Duration> {
@@ -243,9 +239,7 @@ impl Caller for HandlerCaller {
     }
 
     fn begin_span(&self, parent: Trace) -> Option<(Trace, Instant)> {
-        // An older node would treat every new trace as sampled.
-        let is_recorded = trace::is_on(&parent) || self.router.parts.handlers.context.is_active(wire::Format::V6);
-        is_recorded.then(|| (self.router.parts.local.tracer.child(parent, Flags::of(&parent)), monotonic_now()))
+        Some((self.router.parts.local.tracer.child(parent, Flags::of(&parent)), monotonic_now()))
     }
 
     fn end_span(&self, span: Ended<'_>) {

@@ -14,7 +14,6 @@
 
 mod admission;
 mod auditor;
-mod claim;
 mod clock_steps;
 mod entity;
 mod entity_id;
@@ -58,6 +57,7 @@ use crate::system::backlog::{Backlog, WaitingMessage};
 use crate::system::hot::HotEntities;
 use crate::system::{self, System};
 use crate::trace::Tracer;
+use crate::upgrade;
 use admission::Admission;
 use cluster::meta::Meta;
 use entity::{EntityRouter, RunEntity};
@@ -172,6 +172,7 @@ impl Router {
     /// that a handler makes takes a permit from `turns`.
     async fn dispatch(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
+        upgrade::check(&self.meta())?;
         if call.endpoint.service == system::SERVICE {
             return boxed(|| system.dispatch(call)).await.map(Answer::Reply);
         }
@@ -180,11 +181,6 @@ impl Router {
         let (_, run) = service.find(call.endpoint.name).ok_or_else(unknown)?;
         check_deadline(call.deadline)?;
         let _permit = admission.admit(&call.account, call.body.len())?;
-        if let Some(rule) = service.claim_rules.get(call.endpoint.name)
-            && self.meta().active >= wire::Format::V6
-        {
-            boxed(|| claim::claim(entities, service, rule, &call)).await?;
-        }
         match run {
             Run::Command(run) => {
                 entities.call(service, call, key, RunEntity::Command(run.clone())).await.map(Answer::from)

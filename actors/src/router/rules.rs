@@ -1,6 +1,5 @@
 //! The router's rules that need no cluster, which the simulated router of `commons test` shares.
 
-pub use super::claim::{claim_of, is_claimed};
 pub use super::entity_id::check_length;
 pub use super::handlers::{CALL_TIME_MAX, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
 pub use super::invocations::is_invocation;

@@ -31,7 +31,6 @@ use wire::rpc::{Body, RequestId};
 /// The kind of endpoint that the sender of an entity call expects.
 enum EntityKind {
     Command,
-    Claim,
     Query,
     /// A live query, with the reply that the sender has seen and the timeout.
     Follow(Body, Duration),
@@ -58,7 +57,6 @@ impl Router {
         let Parts { cluster, hosted_streams, delivery, pubsub, leases, system, .. } = &*self.parts;
         match request {
             PeerRequest::Command(request) => self.serve_entity(request, EntityKind::Command, deadline).await,
-            PeerRequest::Claim(request) => self.serve_entity(request, EntityKind::Claim, deadline).await,
             PeerRequest::Query(request) => self.serve_entity(request, EntityKind::Query, deadline).await,
             PeerRequest::Follow(request, seen, ms) => {
                 self.serve_entity(request, EntityKind::Follow(seen, Duration::from_millis(ms.into())), deadline).await
@@ -109,7 +107,7 @@ impl Router {
 
     async fn run_entity(
         &self,
-        CallRequest { mut header, request_id, entity }: CallRequest,
+        CallRequest { header, request_id, entity }: CallRequest,
         kind: EntityKind,
         group: GroupId,
         deadline: Instant,
@@ -118,13 +116,6 @@ impl Router {
         let (endpoint, run) = service.endpoint(&header.endpoint)?;
         let run = match (run, kind) {
             (Run::Command(run), EntityKind::Command) => RunEntity::Command(run.clone()),
-            (_, EntityKind::Claim) => {
-                // A claim's body is a name and not a request, so the sender's types need not match.
-                if let Body::Binary { schema, .. } = &mut header.body {
-                    *schema = service.schema(endpoint);
-                }
-                RunEntity::Claim
-            }
             (Run::Query(run), EntityKind::Query) => RunEntity::Query(run.clone()),
             (Run::Query(run), EntityKind::Follow(seen, timeout)) => {
                 let (run, seen) = (run.clone(), service.decode_reply(endpoint, seen)?);
@@ -140,7 +131,7 @@ impl Router {
         let reserve = if endpoint.settles { RESPONSE_RESERVE } else { Duration::ZERO };
         let deadline = deadline - reserve.min(deadline.saturating_duration_since(monotonic_now()) / 10);
         let (call, codec) = decode_call(service, header, request_id, deadline)?;
-        if matches!(run, RunEntity::Command(_) | RunEntity::Claim) && !self.parts.cluster.leads(group) {
+        if matches!(run, RunEntity::Command(_)) && !self.parts.cluster.leads(group) {
             return Err(no_leader());
         }
         check_deadline(deadline)?;

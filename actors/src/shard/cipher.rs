@@ -4,7 +4,6 @@ use hmac::{Hmac, Mac};
 use sdk::Error;
 use sdk::runtime::seal::{NONCE_BYTES, Seal as Cipher};
 use sha2::Sha256;
-use wire::Format;
 use wire::error::reasons;
 
 /// Encrypts replies under a key that is derived from the cluster's key.
@@ -31,10 +30,10 @@ impl ReplyCipher {
         opened.ok_or_else(|| reasons::STORAGE.refuse("a stored reply was encrypted with another key"))
     }
 
-    /// Returns the key for hashing payloads that are so short that a plain hash could be reversed by brute force. Since
-    /// format 6 each account has its own, so that an export can include it.
-    pub(super) fn hash_key(&self, account: &str, format: Format) -> [u8; 32] {
-        if format >= Format::V6 { derive(&self.hash_key, account.as_bytes()) } else { self.hash_key }
+    /// Returns the key for hashing payloads that are so short that a plain hash could be reversed by brute force. Each
+    /// account has its own, so that an export can include it.
+    pub(super) fn hash_key(&self, account: &str) -> [u8; 32] {
+        derive(&self.hash_key, account.as_bytes())
     }
 }
 

@@ -5,7 +5,7 @@ use super::idempotency::{self, CommandResult, Hashed, IdempotencyRecord, Place};
 use super::outgoing::IdGenerator;
 use super::queued::{Command, RunCommand};
 use super::retries::EarlierCall;
-use super::sessions::SessionVerdict;
+use super::sessions::{SessionVerdict, sessions_full};
 use super::{Now, ReplyTo, Shard, saga};
 use crate::call::log_panic;
 use crate::invariants::{never_early, own_rows};
@@ -19,7 +19,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::{Format, Outcome};
+use wire::Outcome;
 
 /// The maximum size of one command's effects. An entry that does not fit into a log batch would stop the node.
 pub const EFFECTS_BYTES_MAX: usize = 4 << 20;
@@ -91,8 +91,8 @@ impl Shard {
         on: &RunContext<'_>,
     ) -> Result<IdempotencyKey, Error> {
         let created = self.new_entity(command, on)?;
-        let named = created.as_deref().filter(|_| place.is_none() && self.format >= Format::V6);
-        let hash = self.hash(command, named.unwrap_or(&command.entity), self.format, None);
+        let named = created.as_deref().filter(|_| place.is_none());
+        let hash = self.hash(command, named.unwrap_or(&command.entity), None);
         let hashed = named.map(|entity| Hashed { entity: entity.into(), key: None });
         if let Some(entity) = created {
             command.entity = entity;
@@ -117,7 +117,7 @@ impl Shard {
                     // The record is gone, so it is unknown whether the call ran.
                     return Err(error.with_outcome(Outcome::Unknown));
                 }
-                SessionVerdict::Full => return Err(super::sessions_full(self.format)),
+                SessionVerdict::Full => return Err(sessions_full()),
             }
         }
         Ok(())
@@ -230,8 +230,7 @@ impl Shard {
                     IdempotencyRecord::of(command.endpoint.sensitive, &key, hash, &result, &self.cipher, || nonce(seed))
                 }
             };
-            // Gate: the flags of idempotency records.
-            let low = if self.format >= Format::V7 { idempotency::flags(&command, now.time, until) } else { 0 };
+            let low = idempotency::flags(&command, now.time, until);
             let record = IdempotencyRecord { hashed, low, ..record };
             // A pending record stays until its saga has ended, however long that takes.
             let due = if saga.is_some() { None } else { idempotency::due(&command, now.time, until) };
@@ -244,7 +243,7 @@ impl Shard {
                 Err(error) => return command.reply.send(Err(error)),
             }
             if let Some(place) = place {
-                for slot in self.sessions.insert(command.account.clone(), place, self.format, now.time) {
+                for slot in self.sessions.insert(command.account.clone(), place, now.time) {
                     let key = idempotency::session_key(command.endpoint.service, &command.account, place.client, slot);
                     ops.push(Op::Delete { key });
                 }

@@ -11,10 +11,8 @@ use super::{Shard, ShardAddress};
 use sdk::runtime::Op;
 use std::fmt;
 use std::ops::Range;
-use wire::Format;
 
-/// The key tags of the rows in which senders and receivers record the message numbers that they skipped. These rows
-/// exist since format 5.
+/// The key tags of the rows in which senders and receivers record the message numbers that they skipped.
 pub(super) const SENDER_SKIP: u8 = 16;
 pub(super) const RECEIVER_SKIP: u8 = 17;
 
@@ -95,18 +93,14 @@ impl Shard {
             let (from, from_group) = (&from.service, from.group.0);
             tracing::warn!(service, group, from, from_group, messages, "the effects of received messages were lost");
         }
-        if self.format >= Format::V5 {
             self.stage(batch, vec![skip_row(RECEIVER_SKIP, self.shard_id.service, from, skip)]);
-        }
     }
 
     /// Records the message numbers that the outbox has skipped. This must happen no later than in the log entry that
     /// overwrites the channel's row.
     pub(super) fn record_sender_skips(&mut self, batch: &mut Batch) {
-        if self.format >= Format::V5 {
             let (service, skips) = (self.shard_id.service, self.outbox.take_skips());
             self.stage(batch, skips.into_iter().map(|(to, skip)| skip_row(SENDER_SKIP, service, &to, skip)).collect());
-        }
     }
 }
 

@@ -18,9 +18,9 @@ use wire::{Outcome, Reason, codec, error::reasons};
 const CALLS_MAX: usize = 1_000;
 /// The tag of a session's rows. The other tags are defined in [`keys`].
 const SESSION: u8 = 3;
-/// The encoding version of a record that starts with its call's number in the session. It exists since format 5.
+/// The encoding version of a record that starts with its call's number in the session.
 const WITH_CALL: u8 = 2;
-/// The encoding version of a record that starts with a [`Hashed`]. It exists since format 6.
+/// The encoding version of a record that starts with a [`Hashed`].
 const WITH_HASHED: u8 = 3;
 
 /// The flag of a record whose command has shortened its retention, as for a reply with a secret. It is never extended.
@@ -30,8 +30,9 @@ const OF_VISITOR: u64 = 2;
 /// The flag of a record that a retry with another payload also gets, because the cluster has changed its work's input.
 pub(super) const ANY_PAYLOAD: u64 = 4;
 
-/// The stored result of a claim, which reserves a request id for one version of an endpoint. No caller sees it.
-pub(crate) const CLAIMED: Reason = Reason::conflict("request_id_claimed");
+/// The stored result of a *claim*, with which formats 6 and 7 reserved a request id for one version of an endpoint. The
+/// call's own record is elsewhere, if it ran. No caller sees this result.
+pub(super) const CLAIMED: Reason = Reason::conflict("request_id_claimed");
 
 /// The final result of a command: its reply or its application error.
 pub(crate) type CommandResult = Result<Bytes, Error>;
@@ -42,7 +43,7 @@ pub(crate) struct IdempotencyRecord {
     /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
     pub(super) hash: [u8; 16],
     /// The lowest call number that the session still waited for when this was written. The record of any other
-    /// id holds its [`flags`] here, which older nodes ignore.
+    /// id holds its [`flags`] here.
     pub(super) low: u64,
     pub(super) reply: StoredReply,
     /// The number of a session's call. It is set only if the record has reused the key of an earlier call, because the
@@ -70,10 +71,9 @@ pub(super) enum StoredReply {
     Sealed(wire::Bytes),
     /// A tombstone: the id was fenced, and no call under it may run (P6).
     Never,
-    /// The reply is held until this saga has ended (P9). This variant exists since format 3.
+    /// The reply is held until this saga has ended (P9).
     Pending(u64),
-    /// Like `Pending`, for an id whose retention time cannot be derived from its key. This variant exists since format
-    /// 5.
+    /// Like `Pending`, for an id whose retention time cannot be derived from its key.
     PendingFor {
         saga: u64,
         retention: Duration,
@@ -178,22 +178,18 @@ impl IdempotencyRecord {
     /// Returns the result for a call under this record's id. `is_same` says whether that call is identical to the first
     /// one. The outer error rejects the call.
     pub(super) fn replay(self, key: &[u8], is_same: bool, cipher: &ReplyCipher) -> Result<CommandResult, Error> {
-        if !is_same && self.reply != StoredReply::Never {
-            if self.result(key, cipher)?.is_some_and(|result| is_claim(&result)) {
-                let detail = "a call with other fields began under this request id; repeat that call to get its result";
-                return Err(reused(detail).with_outcome(Outcome::Unknown));
+        let is_fenced = self.reply == StoredReply::Never;
+        match self.result(key, cipher)? {
+            Some(result) if is_claim(&result) => {
+                let detail = "a call began under this request id before the upgrade; `_.Outcome` shows its result";
+                Err(reused(detail).with_outcome(Outcome::Unknown))
             }
             // This also applies while the other call's reply is pending, because that call ran.
-            return Err(reused(
-                "a different call already ran under this request id; repeat that call to get its reply",
-            ));
-        }
-        match self.result(key, cipher)? {
-            Some(result) => Ok(result),
-            None => {
-                let detail = "this request id was fenced by an outcome lookup; use a new one";
-                Err(reasons::ID_GIVEN_UP.refuse(detail))
+            _ if !is_same && !is_fenced => {
+                Err(reused("a different call already ran under this request id; repeat that call to get its reply"))
             }
+            Some(result) => Ok(result),
+            None => Err(reasons::ID_GIVEN_UP.refuse("this request id was fenced by an outcome lookup; use a new one")),
         }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The channel's high-water mark advances in the same log entry as the message's effects.
 
+use crate::stored_name;
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution, RunContext};
 use super::outbox::{channel_prefix, decode, encode};
@@ -151,7 +152,7 @@ impl Shard {
     ) -> Result<FinalOutcome, Error> {
         let Incoming { message, disk_full, .. } = incoming;
         let service = self.service.clone();
-        let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
+        let Some((endpoint, Run::Command(run))) = stored_name::endpoint(&service, &letter.endpoint) else {
             // The endpoint is unknown here, but a node with a newer binary may become the leader and run the command.
             let id = format!("{}.{}", service.name(), letter.endpoint);
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));

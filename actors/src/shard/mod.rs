@@ -25,7 +25,6 @@ pub(crate) mod portable;
 mod quarantine;
 mod queued;
 mod reconcile;
-mod released_text;
 mod replies;
 pub(crate) mod retention;
 mod retries;
@@ -41,7 +40,7 @@ use crate::mutants::{Mutant, Mutants};
 pub use command::EFFECTS_BYTES_MAX;
 pub(crate) use gaps::Gap;
 pub(crate) use idempotency::{
-    CLAIMED, IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record,
+    IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record,
 };
 pub(crate) use outbox::{all_pending_channels, has_pending_messages, pending_channels};
 use outgoing::ShardId;
@@ -51,7 +50,7 @@ pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
 pub use saga::RESULT_LOST;
 pub(crate) use saga::{ABANDON_SAGA, SAGA, parse_saga_key, saga_of_message};
-pub(crate) use sessions::{is_sessions_full, sessions_full};
+pub(crate) use sessions::is_sessions_full;
 pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
 use crate::messaging::{Ack, IncomingBatch, Launch, MessageBatch, ShardAddress};
@@ -74,7 +73,7 @@ use sweep::Sweeps;
 use timers::Timers;
 use wire::error::reasons;
 use wire::ids::{GroupId, Term};
-use wire::{Format, Outcome};
+use wire::{Format, Formats, Outcome};
 
 /// An action that the driver must perform. Steps are performed in order.
 pub enum Step {
@@ -99,8 +98,6 @@ pub struct Shard {
     service: Arc<Service>,
     shard_id: ShardId,
     tables: Arc<[Declared]>,
-    /// See [`retries::other_versions`].
-    other_versions: Vec<(&'static str, &'static str)>,
     /// The cluster's key.
     key: [u8; 32],
     public_url: Arc<str>,
@@ -148,7 +145,6 @@ impl Shard {
         let shard_id = ShardId { service: service.name(), group, groups };
         let tables = service.tables().into();
         Shard {
-            other_versions: retries::other_versions(&service),
             service,
             shard_id,
             tables,
@@ -164,7 +160,7 @@ impl Shard {
             timers: Timers::default(),
             sweeps: Sweeps::default(),
             latest: wire::Rfc3339(0),
-            format: Format::V3,
+            format: Formats::KNOWN.newest,
             local_messages_max: LOCAL_MESSAGES_MAX,
             mutants: Mutants::default(),
             deferred: Vec::new(),

@@ -6,12 +6,10 @@
 use super::command::RunContext;
 use super::{Command, Shard};
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use sdk::runtime::keys::RowKey;
-use sdk::runtime::{Layered, Order, Rows, uuid};
+use sdk::runtime::uuid;
 use sdk::{Error, Key};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
-use wire::Format;
 
 impl Shard {
     /// Returns the entity on which the command must run, unless that is the one by which it was routed.
@@ -19,8 +17,7 @@ impl Shard {
         let endpoint = &command.endpoint;
         // The description of the key is checked first, so that other commands are not decoded twice.
         let creates = endpoint.key.ends_with("new") && (endpoint.key_of)(&command.body)? == Key::New;
-        // Before format 6 a record cannot name the entity, so the derived id is used whenever it is free.
-        if !creates || (self.format < Format::V6 && !self.has_rows(command, on.rows)?) {
+        if !creates {
             return Ok(None);
         }
         let space = endpoint.space(&command.account);
@@ -28,16 +25,5 @@ impl Shard {
         let seed = Sha256::new().chain_update("entity").chain_update(on.seed).finalize();
         let (mut random, group) = (StdRng::from_seed(seed.into()), owner(&command.entity));
         Ok(std::iter::repeat_with(|| uuid(random.random())).find(|entity| owner(entity) == group).map(Arc::from))
-    }
-
-    fn has_rows(&self, command: &Command, rows: &dyn Rows) -> Result<bool, Error> {
-        let (staged, space) = (Layered { base: rows, delta: &self.staged }, command.endpoint.space(&command.account));
-        for table in self.tables.iter() {
-            let prefix = RowKey::entity(space, self.shard_id.service, table.name, &command.entity);
-            if !staged.scan(prefix.as_bytes(), &prefix.end(), Order::Ascending, 1)?.is_empty() {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! They stay in the receiver's rows until an operator resends or drops them (P8).
 
+use crate::stored_name;
 use super::RunCommand;
 use super::outbox::{decode, encode, prefix};
 use crate::messaging::{Invocation, Message, MessageKind, ShardAddress};
@@ -251,7 +252,7 @@ pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> Ru
 /// Rebuilds the parked command. Fails if this binary lacks its endpoint.
 fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Envelope, Error> {
     let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a saga report cannot be resent"))?;
-    let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
+    let Some((endpoint, Run::Command(_))) = stored_name::endpoint(service, &letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
         return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));
     };

@@ -7,6 +7,7 @@ use super::RESULT_LOST;
 use super::cipher::ReplyCipher;
 use super::idempotency::{self, Hashed, IdempotencyRecord};
 use crate::call_id::{CallId, Origin, routing_entity};
+use crate::stored_name;
 use bytes::Bytes;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::portable::{AccountData, Portable};
@@ -15,7 +16,6 @@ use sdk::runtime::{Op, keys, value::Value};
 use sdk::{Endpoint, Error, Service, Time};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use wire::Format;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::rpc::RequestId;
@@ -116,7 +116,7 @@ impl<'a> Records<'a> {
     }
 
     fn content(&self, record: IdempotencyRecord, key: &[u8], endpoint: &Endpoint) -> Result<Content, Error> {
-        let own_key = || endpoint.sensitive.then(|| self.cipher.hash_key(self.account, Format::V6));
+        let own_key = || endpoint.sensitive.then(|| self.cipher.hash_key(self.account));
         let (hash, hash_key) = (record.hash, record.imported_hash_key(key, &self.cipher)?.or_else(own_key));
         let lost = |why: &str| RESULT_LOST.because(format!("the call ran, but {why}")).by_cluster();
         let result = match record.result(key, &self.cipher)? {
@@ -168,7 +168,7 @@ impl<'a> Records<'a> {
     }
 
     fn endpoint(&self, named: &RecordKey) -> Option<&'a Endpoint> {
-        self.service.run(&named.endpoint).map(|(endpoint, _)| endpoint)
+        stored_name::endpoint(self.service, &named.endpoint).map(|(endpoint, _)| endpoint)
     }
 
     fn derived(&self, endpoint: &Endpoint, named: &RecordKey) -> String {

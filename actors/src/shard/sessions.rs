@@ -4,19 +4,17 @@
 //! That *releases* the records of the calls below `low`. A session that is idle for ten minutes is deleted entirely.
 //! The state in memory is only an index of the rows, and is loaded whenever the shard opens.
 //!
-//! The key of a record ends with a number, its *slot*. A record in a new slot uses the number of its call. Since format
-//! 5 a later call overwrites a released record, which saves deleting it, and a sweep deletes the released records that
-//! no call has overwritten. A record in a reused slot stores a `low` that is above the slot's number, so the slot's
-//! original call can never claim it again.
+//! The key of a record ends with a number, its *slot*. A record in a new slot uses the number of its call. A later call
+//! overwrites a released record, which saves deleting it, and a sweep deletes the released records that no call has
+//! overwritten. A record in a reused slot stores a `low` that is above the slot's number, so the slot's original call
+//! can never claim it again.
 
 use super::idempotency::{self, Place};
-use super::released_text;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use wire::error::reasons;
-use wire::{Format, Reason};
+use wire::Reason;
 
 const IDLE_NS: i64 = 10 * 60 * 1_000_000_000;
 /// The most sessions in a shard. Further clients are rejected.
@@ -24,15 +22,14 @@ const SESSIONS_MAX: usize = 65_536;
 /// The reason by which a router recognises that a shard has too many sessions. Callers get `overloaded` instead.
 const FULL: Reason = Reason::too_many("too_many_sessions");
 
-/// Returns the error for a client that does not fit into the shard, in the form that `format` has for it.
-pub(crate) fn sessions_full(format: Format) -> Error {
-    let reason = if format >= Format::V6 { FULL } else { reasons::OVERLOADED };
-    reason.refuse(released_text::SESSIONS_FULL).retry_after_ms(1000)
+/// Returns the error for a client that does not fit into the shard.
+pub(super) fn sessions_full() -> Error {
+    FULL.refuse("too many clients").retry_after_ms(1000)
 }
 
-/// Returns whether `error` is a [`sessions_full`] of any format.
+/// Returns whether `error` is a [`sessions_full`], and not a command's own error with the same reason.
 pub(crate) fn is_sessions_full(error: &Error) -> bool {
-    !error.is_refusal() && (error.is(&FULL) || released_text::is_sessions_full(error))
+    !error.is_refusal() && error.is(&FULL)
 }
 
 #[derive(Default)]
@@ -110,11 +107,11 @@ impl Sessions {
     }
 
     /// Adds the record at `place`, and returns the slots whose records must be deleted in the same entry.
-    pub(super) fn insert(&mut self, account: Arc<str>, place: Place, format: Format, now: Time) -> Vec<u64> {
+    pub(super) fn insert(&mut self, account: Arc<str>, place: Place, now: Time) -> Vec<u64> {
         let session = self.touch(account, place.client, place.low, now);
         let mut obsolete = session.release();
         session.spare.remove(&place.slot);
-        session.rows.entry(place.n).or_insert(Slot { number: place.slot, is_reusable: format >= Format::V5 });
+        session.rows.entry(place.n).or_insert(Slot { number: place.slot, is_reusable: true });
         obsolete.extend(session.release());
         obsolete
     }

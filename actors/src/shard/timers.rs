@@ -1,5 +1,6 @@
 //! Fires timers. A timer runs one command, whose entry also deletes the timer, so it fires once and never early.
 
+use crate::stored_name;
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution};
 use super::incoming::PANICS_MAX;
@@ -211,7 +212,7 @@ impl Shard {
             self.stage(batch, vec![Op::Delete { key: index.clone() }]);
             return Ok(Firing::Done);
         };
-        let Some((endpoint, Run::Command(run))) = service.run(&due.timer.endpoint) else {
+        let Some((endpoint, Run::Command(run))) = stored_name::endpoint(&service, &due.timer.endpoint) else {
             // The endpoint is unknown here, but a node with a newer binary may become the leader and fire the timer.
             tracing::debug!(
                 service = service.name(),

@@ -1,5 +1,6 @@
 //! The work that is pending in the groups that this node leads, for metrics and health checks.
 
+use crate::stored_name;
 use super::{PAGE, System};
 use crate::holds::{Hold, Holds};
 use crate::messaging::ShardAddress;
@@ -44,7 +45,7 @@ impl Backlog {
         for (index, _) in rows.scan(&from, &to, Order::Ascending, HELD_MAX)? {
             let Some((due_ns, row)) = keys::parse_timer(name, &index) else { continue };
             let is_held = match Timer::find(name, &index, rows.get(row)?, now.0) {
-                Ok(Some(due)) => service.run(&due.timer.endpoint).is_some_and(|(endpoint, _)| {
+                Ok(Some(due)) => stored_name::endpoint(service, &due.timer.endpoint).is_some_and(|(endpoint, _)| {
                     let hold = holds.of(&due.account, name);
                     hold != Hold::Undecided && hold.covers(&due.timer, endpoint)
                 }),

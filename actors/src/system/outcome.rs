@@ -110,9 +110,6 @@ async fn is_in_flight(system: &System, call: &Call, id: &str) -> bool {
 
 fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) -> Result<CallOutcome, Error> {
     let known = system.services.endpoint(&service, &endpoint);
-    // A later version of an endpoint (an extension) has its own records, but is reported under the name by which
-    // clients call it.
-    let endpoint = known.map_or(endpoint, |known| known.public_name().into());
     let (reply, error) = match (result, known) {
         (Ok(bytes), Some(known)) if !(known.internal && known.sensitive) => {
             let strict = (known.response_to_json)(&bytes)?;

@@ -3,6 +3,7 @@
 //! A *parked* message is a dead letter: its receiver rejected it, and there was neither a caller to notify nor an undo
 //! command to run. These endpoints are for operators, because they cover all accounts.
 
+use crate::stored_name;
 use super::{LIMIT, PAGE_MAX, System, page_size, peer_call, shard_call};
 use crate::call::Call;
 use crate::groups::scatter::{Attempt, GroupFuture, GroupOperation};
@@ -250,11 +251,13 @@ fn describe(system: &System, ParkedRow { id, row }: ParkedRow) -> Result<ParkedM
     let parked = read_parked(&row.0)?;
     let (command, undo) =
         parked.invocation().ok_or_else(|| reasons::STORAGE.refuse(format!("{id} is a saga report")))?;
-    let endpoint = system.services.endpoint(&id.service, &command.endpoint);
+    let service = system.services.get(&id.service);
+    let found = service.and_then(|service| stored_name::endpoint(&service.definition, &command.endpoint));
+    let endpoint = found.map(|(endpoint, _)| endpoint);
     Ok(ParkedMessage {
         at: Rfc3339(parked.at_ns),
         sent: Rfc3339(parked.message.sent_ns),
-        to: format!("{}.{}", id.service, command.endpoint),
+        to: format!("{}.{}", id.service, endpoint.map_or(command.endpoint.as_str(), |endpoint| endpoint.name)),
         entity: command.entity.clone(),
         undo,
         why: Json(serde_json::to_value(&parked.why).unwrap_or_default()),

@@ -27,7 +27,6 @@ use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{AccountStep, GroupResult, GroupsRequest, PeerRequest};
 use crate::registry::ServiceEntry;
-use crate::released;
 use futures::{StreamExt, TryStreamExt, stream};
 use rand::Rng;
 use sdk::runtime::account_key::AccountKey;
@@ -41,7 +40,7 @@ use std::time::{Duration, Instant};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::ids::GroupId;
-use wire::{Format, Outcome};
+use wire::Outcome;
 
 /// How many groups work on a task at the same time.
 const CONCURRENCY: usize = 4;
@@ -62,10 +61,10 @@ enum Task {
     /// would fire twice.
     Import(ImportRequest, String),
     CountIdempotencyRecords,
-    /// Like `Import`, but leaves timers paused. This variant and the next exist since format 5.
+    /// Like `Import`, but leaves timers paused.
     ImportPaused(ImportRequest, String),
     ResumeTimers,
-    /// Exports the idempotency records of this service. This variant and the following ones exist since format 6.
+    /// Exports the idempotency records of this service.
     ExportReplies(String),
     ForgetReplies(ImportRequest),
     /// Like `CountRows`, but includes the account's installations.
@@ -75,15 +74,14 @@ enum Task {
     /// Like `Erase`, but only for the account's rows in shared entities, such as its public ids.
     EraseShared,
     /// Extends request ids. It returns the prefixes that have records as the keys of `counted`, and further prefixes as
-    /// `taken`. This variant exists since format 7.
+    /// `taken`.
     Retain(sdk::retain::RetainRequest),
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: StoredRequest = checked_request(&call)?;
     let account = AccountTasks::new(system, call, &request.account)?;
-    let task = if system.cluster.meta().active >= Format::V6 { Task::CountAllRows } else { Task::CountRows };
-    let counted = account.run_everywhere(task).await?.counted.into_iter();
+    let counted = account.run_everywhere(Task::CountAllRows).await?.counted.into_iter();
     let services: Vec<_> = counted.map(|(service, (rows, bytes))| ServiceUsage { service, rows, bytes }).collect();
     let records = account.run_everywhere(Task::CountIdempotencyRecords).await?;
     let kept_bytes = records.counted.values().map(|(_, bytes)| bytes).sum();
@@ -102,24 +100,9 @@ pub(super) async fn erase(system: &System, call: Call) -> Result<Vec<u8>, Error>
     encode(&EraseResponse { rows })
 }
 
-/// The name under which a client asks for the rows of `package`, to show that it also exports the installations.
-#[doc(hidden)]
-pub const PACKAGE_WITH_INSTALLATIONS: &str = "package-with-installations";
-
 pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: ExportRequest = checked_request(&call)?;
-    let tasks = AccountTasks::new(system, call, &request.account)?;
-    if request.service == PACKAGE_WITH_INSTALLATIONS {
-        return encode(&tasks.export(&ExportRequest { service: released::PACKAGE.into(), ..request }).await?);
-    }
-    if request.service == released::PACKAGE
-        && system.cluster.meta().active >= Format::V6
-        && !tasks.run_everywhere(Task::ListInstallations).await?.counted.is_empty()
-    {
-        let why = "this export would omit the data of the account's packages: use `commons export` of 0.1.3 or later";
-        return Err(reasons::BAD_BODY.refuse(why));
-    }
-    encode(&tasks.export(&request).await?)
+    encode(&AccountTasks::new(system, call, &request.account)?.export(&request).await?)
 }
 
 pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -154,9 +137,6 @@ impl<'a> AccountTasks<'a> {
     /// work of an installation stops when its record is gone.
     async fn erase_all(&self) -> Result<u64, Error> {
         let mut rows = self.erase().await?;
-        if self.system.cluster.meta().active < Format::V6 {
-            return Ok(rows);
-        }
         for id in self.run_everywhere(Task::ListInstallations).await?.counted.into_keys() {
             let account = wire::installation::account(&self.call.account, &id);
             rows += AccountTasks::new(self.system, self.call.clone(), &account)?.erase().await?;
@@ -169,7 +149,7 @@ impl<'a> AccountTasks<'a> {
     async fn erase(&self) -> Result<u64, Error> {
         let mut rows = 0;
         // An installation is found by its own rows, so they must outlast its shared ones if this call is interrupted.
-        if wire::installation::split(&self.call.account).is_some() && self.system.cluster.meta().active >= Format::V6 {
+        if wire::installation::split(&self.call.account).is_some() {
             rows += self.run_everywhere(Task::EraseShared).await?.total_rows();
         }
         loop {
@@ -217,11 +197,8 @@ impl<'a> AccountTasks<'a> {
             let was_empty = step.next.is_none() && step.rows.is_empty() && step.counted.is_empty();
             (nth, from) = step.next.take().map_or((nth + 1, Bytes::default()), |next| (nth, next));
             if !was_empty || nth == groups.len() {
-                let cursor = match (nth == groups.len(), self.system.cluster.meta().active >= Format::V5) {
-                    (true, _) => String::new(),
-                    (false, true) => cursor::write(&encode(&(nth, from, groups.len()))?),
-                    (false, false) => cursor::write(&encode(&(nth, from))?),
-                };
+                let is_last = nth == groups.len();
+                let cursor = if is_last { String::new() } else { cursor::write(&encode(&(nth, from, groups.len()))?) };
                 return Ok((step, cursor));
             }
         }
@@ -327,13 +304,13 @@ impl<'a> AccountTasks<'a> {
     }
 }
 
-/// Returns the group's position and the key in an export's cursor. Since format 5 the cursor also holds the number of
-/// groups, because a restore can change that number.
+/// Returns the group's position and the key in an export's cursor. The cursor also holds the number of groups, because
+/// a restore can change that number.
 fn read_cursor(given: &str, groups: usize) -> Result<(usize, Bytes), Error> {
     let bytes = cursor::read(given)?;
     match decode::<(usize, Bytes, usize)>(&bytes) {
-        Ok((nth, from, written_with)) => (written_with == groups).then_some((nth, from)).ok_or_else(cursor::foreign),
-        Err(_) => decode(&bytes).map_err(|_| cursor::foreign()),
+        Ok((nth, from, written_with)) if written_with == groups => Ok((nth, from)),
+        _ => Err(cursor::foreign()),
     }
 }
 

@@ -20,15 +20,14 @@ use std::sync::Arc;
 use std::time::Instant;
 use wire::endpoint::encode;
 use wire::ids::GroupId;
-use wire::{Format, api_types};
+use wire::api_types;
 
 crate::system_endpoints! {
     "ImportTimers": ImportTimersRequest => ImportResponse {
-        const SINCE: Format = Format::V5;
         const SENSITIVE: bool = true;
         const BODY_BYTES_MAX: usize = 2 << 20;
     };
-    "ResumeTimers": ResumeTimersRequest => ResumeTimersResponse { const SINCE: Format = Format::V5; };
+    "ResumeTimers": ResumeTimersRequest => ResumeTimersResponse;
 }
 
 api_types! {

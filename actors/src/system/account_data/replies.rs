@@ -11,21 +11,19 @@ use crate::system::System;
 use crate::system::walk::walk;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::{Op, Rows, keys};
-use sdk::{Endpoint, Error, Time};
+use sdk::{Error, Time};
 use std::sync::Arc;
 use std::time::Instant;
 use wire::endpoint::encode;
 use wire::error::reasons::BAD_FIELD;
 use wire::ids::GroupId;
-use wire::{Format, api_types};
+use wire::api_types;
 
 crate::system_endpoints! {
     "ExportReplies": ExportRepliesRequest => ExportRepliesResponse {
-        const SINCE: Format = Format::V6;
         const SENSITIVE: bool = true;
     };
     "ForgetReplies": ForgetRepliesRequest => ImportResponse {
-        const SINCE: Format = Format::V6;
         const SENSITIVE: bool = true;
         const BODY_BYTES_MAX: usize = 2 << 20;
     };
@@ -148,7 +146,6 @@ pub(super) async fn export(
 
 /// Checks an exported record, and returns the groups that must store it.
 pub(super) fn groups_of(system: &System, request: &ImportRequest, row: &Portable) -> Result<Vec<GroupId>, Error> {
-    Endpoint::of::<ExportRepliesRequest>().check_format(system.cluster.meta().active)?;
     let service = portable_service(system, &request.service)?;
     if row.table == parked::EXPORTED {
         let group = system.cluster.group_of(&request.account, service.name(), &row.entity);

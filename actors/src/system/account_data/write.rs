@@ -11,7 +11,7 @@ use bytes::Bytes;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::portable::{AccountData, due_key};
 use sdk::runtime::{Op, Rows, keys};
-use sdk::{Error, Read};
+use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -113,9 +113,7 @@ pub(super) async fn import(
             key.install(tx)?;
             // Callers may have seen version numbers that are newer than the export. Raising the history number, above
             // which such counters continue, keeps those version numbers from being used again.
-            if tx.is_active(sdk::Format::V5) {
-                sdk::runtime::history::begin(tx);
-            }
+sdk::runtime::history::begin(tx);
         }
         let mut taken = vec![];
         for (entity, row) in &rows {

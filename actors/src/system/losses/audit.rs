@@ -55,12 +55,8 @@ pub(crate) async fn run(system: &System, meta: &Meta, call: CallInternal<'_>) ->
         let gaps = store.channels().await?.gaps(&earlier);
         store.record(&gaps.iter().map(gap_loss).collect::<Vec<_>>()).await.and(result)
     };
-    let reconcile = async {
-        if meta.active < wire::Format::V6 {
-            return Ok(());
-        }
-        reconciliation::run(system, &store, &state.lost(meta)).await
-    };
+    let lost = state.lost(meta);
+    let reconcile = reconciliation::run(system, &store, &lost);
     let (found, reconciled, ended) =
         futures::future::join3(find_losses, reconcile, end_lost_sagas(system, &store)).await;
     found.and(reconciled).and(ended)?;

@@ -13,7 +13,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(2);
 const DRAIN_PAUSE: Duration = Duration::from_millis(500);
 
 impl System {
-    /// Implements [`sdk::Cx::wait_for_messages`]. It needs format 5.
+    /// Implements [`sdk::Cx::wait_for_messages`].
     pub(crate) async fn wait_for_messages(&self, service: &str) {
         // If a group is unavailable or far behind, the caller continues without its messages.
         let _ = tokio::time::timeout(WAIT_MAX, wait(self, service)).await;

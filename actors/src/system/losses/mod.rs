@@ -28,7 +28,7 @@ use store::{AuditState, Store};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::limits::Bound;
-use wire::{Format, Reason, api_types};
+use wire::{Reason, api_types};
 
 /// The audit that follows a loss of writes has not finished.
 pub const AUDIT_PENDING: Reason = Reason::conflict("audit_pending");
@@ -56,8 +56,6 @@ api_types! {
     pub struct LossesResponse {
         /// Whether an audit has yet to finish, so that the list may grow.
         pub pending: bool,
-        /// Whether that audit cannot start until every node has been upgraded.
-        pub needs_upgrade: bool,
         /// The losses.
         pub losses: Vec<Loss>,
         /// The cursor of the next page. It is empty on the last page.
@@ -121,10 +119,6 @@ pub(super) async fn list(system: &System, call: Call) -> Result<Vec<u8>, Error> 
     if !is_possible(&meta) {
         return encode(&LossesResponse::default());
     }
-    if meta.active < Format::V5 {
-        let pending = AuditState::default().is_due(&meta);
-        return encode(&LossesResponse::default().pending(pending).needs_upgrade(pending));
-    }
     let store = Store::of_call(system, &call);
     let mut state = store.state().await?;
     if request.again || (state.is_none() && request.start) {
@@ -134,14 +128,11 @@ pub(super) async fn list(system: &System, call: Call) -> Result<Vec<u8>, Error> 
     // The state is read first, so the list is complete if no audit is pending.
     let pending = state.unwrap_or_default().is_due(&meta);
     let (losses, cursor) = store.open_losses(&request.cursor).await?;
-    encode(&LossesResponse { pending, needs_upgrade: false, losses, cursor })
+    encode(&LossesResponse { pending, losses, cursor })
 }
 
 pub(super) async fn acknowledge(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     call.endpoint.check(&call.body)?;
-    if system.cluster.meta().active < Format::V5 {
-        return Err(reasons::UPGRADE_PENDING.refuse("losses are recorded only once every node has been upgraded"));
-    }
     Store::of_call(system, &call).acknowledge(decode::<AcknowledgeLossesRequest>(&call.body)?.ids).await?;
     encode(&AcknowledgeLossesResponse {})
 }
@@ -150,7 +141,6 @@ pub(super) async fn acknowledge(system: &System, call: Call) -> Result<Vec<u8>, 
 pub(super) async fn check_import(system: &System, call: &Call) -> Result<(), Error> {
     let meta = system.cluster.meta();
     if is_possible(&meta)
-        && meta.active >= Format::V5
         && Store::of_call(system, call).state().await?.unwrap_or_default().is_due(&meta)
     {
         let detail = "the cluster is being audited after a loss of writes; import once `commons losses` has returned";

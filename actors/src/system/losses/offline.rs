@@ -49,7 +49,7 @@ impl RecoveredGroups {
     }
 
     /// Returns the gaps between the groups, and the changes to each group's rows that close those gaps, record them and
-    /// make the node audit the cluster when it starts. A binary of format 4 ignores the audit's rows.
+    /// make the node audit the cluster when it starts. A release that has no audits ignores those rows.
     pub fn reconcile(&self) -> Result<(Vec<Loss>, Changes)> {
         let mut channels = Channels::default();
         self.stores.keys().try_for_each(|group| self.read(*group, |rows| channels.read(*group, rows)))?;

@@ -1,5 +1,5 @@
 //! The part of an audit that restores what one group can learn again from the others: the imported keys, and the
-//! directories, names and registrations of [services](Service::reconcile). It needs format 6.
+//! directories, names and registrations of [services](Service::reconcile).
 
 use super::entities::{Reconcile, is_shared};
 use super::store::{Store, Task};

@@ -1,6 +1,6 @@
 //! The rows of audits, and the steps that read and write a group's rows for them.
 //!
-//! The rows exist since format 5, in the first data group. Their keys begin with [`AUDIT`] and the system service's name:
+//! The rows are in the first data group. Their keys begin with [`AUDIT`] and the system service's name:
 //!
 //! | rest of the key | value |
 //! |---|---|
@@ -129,14 +129,13 @@ pub(super) fn accounts(rows: &dyn Rows, service: &str, from: &[u8]) -> Result<Au
 pub(super) enum Task {
     /// Reads the rows whose keys have one of these prefixes.
     Scan(Vec<Vec<u8>>),
-    /// Lists the accounts that have rows in this service. Since format 6, an empty name means any service.
+    /// Lists the accounts that have rows in this service. An empty name means any service.
     Accounts(String),
     /// Abandons a saga, which is identified by its service and its number.
     AbandonSaga(String, u64),
     Save(AuditState),
     Record(Vec<Loss>),
     Acknowledge(Vec<String>),
-    /// This variant and the following ones exist since format 6.
     Reconcile(Reconcile),
     ImportedKeys,
     /// Stores the encoded key of an account and a service.

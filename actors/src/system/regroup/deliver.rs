@@ -10,6 +10,8 @@ use crate::env::{Env, SystemEnv};
 use crate::messaging::{IncomingBatch, MessageBatch, ShardAddress};
 use crate::rows::engine_error;
 use crate::shard::{Now, Shard, Step, has_pending_messages};
+use crate::upgrade;
+use cluster::meta::Meta;
 use cluster::group::Settled;
 use cluster::runtime::{Mark, marks_in, put_mark};
 use rand::Rng;
@@ -33,7 +35,7 @@ struct Delivery<'a> {
 }
 
 /// Returns once every message has been processed by its receiver.
-pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], format: Format) -> Result<()> {
+pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], meta: &Meta) -> Result<()> {
     let (mut senders, mut latest_ns) = (vec![], 0);
     for (group, store) in groups {
         // Every shard that has ever written has a mark, which is the record of its last applied log entry.
@@ -44,8 +46,11 @@ pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], format: F
             }
         }
     }
+    if !senders.is_empty() && upgrade::is_pending(meta) {
+        return Err(unsettled("messages were in flight, and they can run only after the data has been migrated"));
+    }
     let now = Now { time: wire::Rfc3339(latest_ns), instant: monotonic_now() };
-    let mut delivery = Delivery { groups, services, key, format, now, shards: BTreeMap::new() };
+    let mut delivery = Delivery { groups, services, key, format: meta.active, now, shards: BTreeMap::new() };
     senders.iter().try_for_each(|sender| delivery.shard(sender).map(drop))?;
     for _ in 0..ROUNDS_MAX {
         let mut batches = vec![];

@@ -1,5 +1,6 @@
 //! The rule that says where each row belongs after the number of groups has changed.
 
+use crate::stored_name;
 use super::Services;
 use crate::system::losses::store::HOME;
 use sdk::runtime::account_key::KEY;
@@ -75,7 +76,7 @@ impl Layout<'_> {
     fn home_of_record(&self, group: GroupId, key: &[u8]) -> Option<Home> {
         let account = String::from_utf8(keys::unescape(&key[1..])?.0).ok()?;
         let (service, endpoint, entity) = keys::parse_once(key)?;
-        let (endpoint, _) = self.services.get(service.as_str())?.run(&endpoint)?;
+        let (endpoint, _) = stored_name::endpoint(self.services.get(service.as_str())?, &endpoint)?;
         self.follow(group, endpoint.space(&account), &service, &entity)
     }
 }

@@ -46,7 +46,7 @@ pub fn regroup(old: &Groups, new: &Groups, meta: &Meta, key: [u8; 32], services:
     if audit.is_due(meta) {
         return Err(unsettled("the audit after a loss of writes had not finished"));
     }
-    deliver::all(old, &services, key, meta.active)?;
+    deliver::all(old, &services, key, meta)?;
     for (group, store) in old {
         if !read(store, |rows| rows.scan(&[SAGA], &[SAGA + 1], Order::Ascending, 1))?.is_empty() {
             return Err(unsettled("a call waits for messages that were lost"));
