@@ -83,7 +83,12 @@ for signal in KILL HUP; do
     has_its_data
 done
 before=$(unit MainPID)
+installed=$(dpkg-query --show --showformat='${Version}' commons)
 dpkg --install /dist/*-2_*.deb
+if dpkg --compare-versions "$installed" lt 0.2.0; then
+    test "$(unit MainPID)" = "$before"
+    systemctl restart commons
+fi
 has_its_data
 test "$(unit MainPID)" != "$before"
 

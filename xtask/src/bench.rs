@@ -13,7 +13,7 @@ const NEWER_PEERS: [(&str, &[&str], apt::Package); 2] =
     [("redis", &["redis-server=8.8.0"], apt::REDIS), ("postgresql", POSTGRESQL, apt::POSTGRESQL)];
 const POSTGRESQL: &[&str] = &["postgresql=18.6", "pgvector=0.8.1"];
 /// The benchmark's options that take no value, so that a case may follow them.
-const SWITCHES: [&str; 7] = ["--quick", "--released", "--database", "--edition", "--no-preload", "--no-caps", "--busy"];
+const SWITCHES: [&str; 6] = ["--quick", "--released", "--database", "--no-preload", "--no-caps", "--busy"];
 
 pub fn run(args: &[String]) -> Result<()> {
     // `--before` compares two builds of the node, so it needs none of the comparison systems.

@@ -1,4 +1,4 @@
-//! `cargo xtask drill upgrade`: upgrades a cluster of an earlier commit to this checkout, one node at a time, under load.
+//! `cargo xtask drill upgrade`: upgrades a cluster of an earlier commit to this checkout under load.
 //!
 //! The earlier binary is built once per commit, unoptimised, in a temporary directory, and is kept in the cache.
 
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// The latest release.
-pub const RELEASED: &str = "c7dd7f7";
+pub const RELEASED: &str = "fdd11cee";
 
 pub fn run(args: &[String]) -> Result<()> {
     process::run(&mut command(args)?)

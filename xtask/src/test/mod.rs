@@ -86,7 +86,6 @@ const STEPS: &[Step] = &[
     ("released-packages", Tier::Full, &[], long::released_packages),
     ("forty-days", Tier::Full, &[], long::forty_days),
     ("life-pairs", Tier::Full, &[apt::CC], || steps::life(90, &["pairs"])),
-    ("life-edition", Tier::Full, &[apt::CC], || steps::life(90, &["edition"])),
     ("life-stops", Tier::Full, &[apt::CC], || steps::life(135, &["stops", "kills"])),
     ("life-others", Tier::Full, &[apt::CC], || {
         steps::life(90, &["year", "random", "undoing", "waits", "vectors", "exceptions"])

@@ -19,7 +19,6 @@ pub const PARTS: &[(&str, u32, &[&str])] = &[
     ("upgrade", 1, &["upgrade"]),
     ("forty-days", 1, &["fuzz", "forty-days"]),
     ("life-pairs", 2, &["life-pairs"]),
-    ("life-edition", 2, &["life-edition"]),
     ("life-stops", 3, &["life-stops"]),
     ("life-others", 2, &["life-others"]),
     ("release-build", 3, &["release-build"]),

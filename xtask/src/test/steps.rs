@@ -105,13 +105,17 @@ pub fn doc_tests() -> Result<()> {
 /// Checks the binary against the recorded API, flags, data directories, export, backup and scripts of every release.
 pub fn released() -> Result<()> {
     let node = cargo::build(Profile::Dev, "commons")?;
-    for program in ["tests/released/scripts.py", "tests/released/editions.py"] {
-        run_within(10, Command::new("python3").args(["-B", program]).arg(&node).current_dir(paths::root()))?;
-    }
-    let mut check = Command::new("python3");
-    // Without a shared cache, every node would compile the script engine again.
-    check.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
-    run_within(20, check.arg("tests/released/check.py").arg(node).current_dir(paths::root()))
+    let run = |minutes, program| {
+        let mut command = Command::new("python3");
+        // Without a shared cache, every node would compile the script engine again.
+        command.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
+        run_within(minutes, command.args(["-B", program]).arg(&node).current_dir(paths::root()))
+    };
+    // Each runs even if an earlier one has failed, so that one run reports every break.
+    let scripts = run(10, "tests/released/scripts.py");
+    let upgrade = run(20, "tests/released/upgrade.py");
+    let recordings = run(20, "tests/released/check.py");
+    scripts.and(upgrade).and(recordings)
 }
 
 /// Runs Schemathesis on the endpoints whose API has changed since the latest release, and always on `wallet` and `file`,

@@ -1,5 +1,5 @@
-//! The manual's page of pitfalls describes exactly the accepted exceptions of the life test that apply under edition
-//! 2027. A line such as `<!-- exception: CARRIER; SYMPTOM; OPERATION -->` marks the paragraph that describes one.
+//! The manual's page of pitfalls describes exactly the accepted exceptions of the life test. A line such as
+//! `<!-- exception: CARRIER; SYMPTOM; OPERATION -->` marks the paragraph that describes one.
 
 use super::Finding;
 use super::workspace::Workspace;
@@ -16,14 +16,13 @@ pub fn documented(workspace: &Workspace) -> Vec<Finding> {
             return vec![Finding::new(TABLE, error.line(), format!("expected a list of exceptions: {error}"))];
         }
     };
-    // An exception whose way out is the edition applies only to edition 2026.
-    let expected: Vec<String> = rows.iter().filter(|row| row["way_out"] != "edition").map(marker).collect();
+    let expected: Vec<String> = rows.iter().map(marker).collect();
     let lines: Vec<&str> = text_of(PAGE).lines().map(str::trim).collect();
 
     let mut findings = Vec::new();
     for (index, line) in lines.iter().enumerate() {
         if line.contains("<!-- exception") && !expected.iter().any(|marker| marker.as_str() == *line) {
-            let what = format!("{TABLE} has no such exception under edition 2027: correct or remove it and its text");
+            let what = format!("{TABLE} has no such exception: correct or remove it and its text");
             findings.push(Finding::new(PAGE, index + 1, what));
         }
     }
@@ -43,10 +42,7 @@ fn marker(row: &Value) -> String {
 mod tests {
     use super::*;
 
-    const ROWS: &str = r#"[
-        {"carrier": "timer", "symptom": "wrong title", "operation": "rename", "way_out": "inherent"},
-        {"carrier": "visitor", "symptom": "wrong title", "operation": "rename", "way_out": "edition"}
-    ]"#;
+    const ROWS: &str = r#"[{"carrier": "timer", "symptom": "wrong title", "operation": "rename"}]"#;
     const TIMER: &str = "<!-- exception: timer; wrong title; rename -->";
     const VISITOR: &str = "<!-- exception: visitor; wrong title; rename -->";
 
@@ -57,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_marks_exactly_the_exceptions_that_apply_under_the_edition() {
+    fn the_page_marks_exactly_the_exceptions_of_the_table() {
         assert!(reported_lines(ROWS, &["# Title", TIMER]).is_empty());
         assert_eq!(reported_lines(ROWS, &["# Title"]), [1]);
         assert_eq!(reported_lines(ROWS, &["# Title", TIMER, VISITOR]), [3]);

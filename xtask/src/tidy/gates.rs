@@ -1,19 +1,37 @@
-//! Allows each feature one test of the cluster's format, which is called its gate.
+//! Rules for gates, which are tests of the cluster's format. See `docs/internals/compatibility.md`.
 //!
-//! A gate can never be deleted, because a cluster may skip a release. See `docs/internals/compatibility.md`.
+//! A feature has one gate, so that it is easy to delete a release later. Only the layers that run before data is migrated
+//! have gates on earlier formats.
 
 use super::Finding;
-use super::workspace::Workspace;
+use super::workspace::{File, Workspace};
 use std::collections::BTreeMap;
 
 /// The branches on earlier formats were released before this rule.
 const FIRST_CHECKED: u32 = 7;
+/// The oldest format on which services run. Earlier data is migrated first.
+const OLDEST_SERVED: u32 = 8;
+/// The layers that work on earlier formats.
+const BEFORE_MIGRATION: &[&str] = &["cluster", "storage", "backup", "migrations"];
 const DEFINITIONS: &str = "wire/src/format.rs";
+
+pub fn none_for_migrated_formats(workspace: &Workspace) -> Vec<Finding> {
+    let what = format!("this code runs only on format {OLDEST_SERVED} or later: delete the test of an earlier one");
+    let mut findings = Vec::new();
+    for file in checked_files(workspace).filter(|file| !BEFORE_MIGRATION.contains(&file.layer())) {
+        for line in file.lines().iter().filter(|line| !line.test && !line.excused("format")) {
+            if named_formats(&line.code).any(|(format, _)| format < OLDEST_SERVED) {
+                findings.push(Finding::new(&file.path, line.number, &what));
+            }
+        }
+    }
+    findings
+}
 
 pub fn one_per_feature(workspace: &Workspace) -> Vec<Finding> {
     let mut gates = BTreeMap::new();
     let mut findings = Vec::new();
-    for file in workspace.rust().filter(|file| file.is_product() && file.path != DEFINITIONS) {
+    for file in checked_files(workspace).filter(|file| file.layer() != "migrations") {
         let lines = file.lines();
         for (at, line) in lines.iter().enumerate().filter(|(_, line)| !line.test && tests_new_format(&line.code)) {
             let feature = lines[..at].last().and_then(|above| above.raw.trim().strip_prefix("// Gate: "));
@@ -34,14 +52,24 @@ pub fn one_per_feature(workspace: &Workspace) -> Vec<Finding> {
     findings
 }
 
+fn checked_files(workspace: &Workspace) -> impl Iterator<Item = &File> {
+    workspace.rust().filter(|file| file.is_product() && file.path != DEFINITIONS)
+}
+
 /// Returns whether the code names a checked format, other than to declare what an endpoint needs.
 fn tests_new_format(code: &str) -> bool {
-    let mut mentions = code.match_indices("Format::V").chain(code.match_indices("Format("));
-    mentions.any(|(at, name)| {
-        let digits: String = code[at + name.len()..].chars().take_while(char::is_ascii_digit).collect();
-        let before = code[..at].trim_end_matches("sdk::").trim_end_matches("wire::");
+    named_formats(code).any(|(format, before)| {
         let is_declaration = before.ends_with("since(") || before.contains("const SINCE:");
-        !is_declaration && digits.parse().is_ok_and(|format: u32| format >= FIRST_CHECKED)
+        !is_declaration && format >= FIRST_CHECKED
+    })
+}
+
+/// Returns the number of each format that the code names, with the code before it.
+fn named_formats(code: &str) -> impl Iterator<Item = (u32, &str)> {
+    let mentions = code.match_indices("Format::V").chain(code.match_indices("Format("));
+    mentions.filter_map(|(at, name)| {
+        let digits: String = code[at + name.len()..].chars().take_while(char::is_ascii_digit).collect();
+        Some((digits.parse().ok()?, code[..at].trim_end_matches("sdk::").trim_end_matches("wire::")))
     })
 }
 
@@ -49,6 +77,18 @@ fn tests_new_format(code: &str) -> bool {
 mod tests {
     use super::super::{clean, found};
     use super::*;
+
+    #[test]
+    fn only_the_layers_that_run_before_the_migration_name_earlier_formats() {
+        let text =
+            "tx.is_active(Format::V7);\nsince(wire::Format::V4) {\nactive >= Format(3);\nactive >= Format::V8;\n";
+        assert_eq!(found(none_for_migrated_formats, "services/db/src/a.rs", text), [1, 2, 3]);
+        for path in ["cluster/src/a.rs", "storage/src/a.rs", "backup/src/a.rs", "migrations/src/a.rs"] {
+            clean(none_for_migrated_formats, path, text);
+        }
+        let reader = "// tidy: format because older exports have no replies\nmanifest.format >= Format::V6\n";
+        clean(none_for_migrated_formats, "node/cli/src/a.rs", reader);
+    }
 
     #[test]
     fn a_test_of_a_new_format_names_its_feature() {

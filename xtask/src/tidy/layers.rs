@@ -14,11 +14,16 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("cluster", &["storage", "wire"], &[]),
     ("actors", &["cluster", "storage", "sdk", "wire"], &["services"]),
     ("backup", &["cluster", "storage", "wire"], &[]),
+    ("migrations", &["sdk", "services", "wire"], &[]),
     ("client", &["wire", "services"], &[]),
     ("confine", &[], &[]),
     ("wasm", &["wire", "services", "confine"], &[]),
     ("sql", &["wire", "services", "confine"], &[]),
-    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client", "wasm", "sql"], &[]),
+    (
+        "node",
+        &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "migrations", "client", "wasm", "sql"],
+        &[],
+    ),
     ("simulations", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client"], &[]),
     ("tests", &["client", "sdk", "services", "wire"], &[]),
     ("benchmarks", &["client", "services", "wire"], &[]),
@@ -60,7 +65,10 @@ pub fn direction(workspace: &Workspace) -> Vec<Finding> {
             let links_catalogue = ["services", "wasm", "sql"].contains(&dependency.name.as_str())
                 && layer == "node"
                 && manifest.path != "node/Cargo.toml";
-            if !allowed || links_catalogue && !for_tests {
+            // The same holds for `migrations`, but a rollback reads the saved releases of earlier formats through it.
+            let links_migrations = dependency.name == "migrations"
+                && !["node/Cargo.toml", "node/push/Cargo.toml"].contains(&manifest.path.as_str());
+            if !allowed || (links_catalogue || links_migrations) && !for_tests {
                 let what = format!("this package may not use {}: see xtask/src/tidy/layers.rs", dependency.name);
                 findings.push(Finding::new(&manifest.path, dependency.line, what));
             }
@@ -118,6 +126,15 @@ mod tests {
         let text = "[dependencies]\nservice-file.workspace = true\nservices.workspace = true\n";
         assert_eq!(found(direction, "node/server/Cargo.toml", text), [3]);
         clean(direction, "node/Cargo.toml", text);
+    }
+
+    #[test]
+    fn only_the_binary_and_the_push_link_the_migrations() {
+        let text = "[dependencies]\nmigrations.workspace = true\n";
+        clean(direction, "node/Cargo.toml", text);
+        clean(direction, "node/push/Cargo.toml", text);
+        assert_eq!(found(direction, "node/server/Cargo.toml", text), [2]);
+        assert_eq!(found(direction, "services/db/Cargo.toml", text), [2]);
     }
 
     #[test]

@@ -6,6 +6,7 @@
 mod build;
 mod citations;
 mod cycles;
+mod endpoint_names;
 mod error_text;
 mod exceptions;
 mod gates;
@@ -60,6 +61,8 @@ const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     error_text::not_read,
     error_text::one_reader_per_crate,
     gates::one_per_feature,
+    gates::none_for_migrated_formats,
+    endpoint_names::not_numbered,
     links::resolve,
     guides::written_for_readers,
     citations::resolve,

@@ -10,9 +10,6 @@ use tests::bank::{self, Tellers};
 use tests::cluster::Cluster;
 use tests::load::steady::LiveNodes;
 
-/// The first format that has actors, workflows and the stored responses of functions.
-pub const FIRST_FORMAT: u64 = 5;
-
 pub struct CodeLoad {
     clients: Vec<Client>,
     tellers: Tellers,

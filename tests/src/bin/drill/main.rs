@@ -6,8 +6,10 @@
 //! format, both between nodes and in every data directory. The drill also checks the downgrade: the earlier binary must
 //! start on a directory whose format it knows, and must otherwise refuse with an error that names the format.
 //!
-//! The load includes actors, workflows and retried functions, if the earlier binary has them. The callers of actors
-//! repeat a call after a temporary error.
+//! The load includes actors, workflows and retried functions. The callers of actors repeat a call after a temporary
+//! error.
+//!
+//! From a format before 8, all nodes stop together. Calls may then fail, so only the load on wallets and keys runs.
 
 mod code;
 mod orders;
@@ -34,6 +36,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const CLIENTS: usize = 3;
 /// How long the load runs at least, before the first node is upgraded and after each one.
 const STEADY_PERIOD: Duration = Duration::from_secs(3);
+/// The oldest format from which a cluster upgrades one node at a time.
+const FIRST_ROLLING_FORMAT: u64 = 8;
 
 struct Options {
     from: PathBuf,
@@ -76,10 +80,10 @@ fn parse(args: &[String]) -> Result<Options> {
 
 /// Returns a node's value of `--services`. The node that is upgraded second runs none, so it first forwards calls from
 /// the earlier binary to this one, and then the other way round.
-fn services_of(number: usize, format: u64) -> &'static str {
+fn services_of(number: usize, is_rolling: bool) -> &'static str {
     match number {
         1 => "none",
-        _ if format < code::FIRST_FORMAT => "cache,wallet",
+        _ if !is_rolling => "cache,wallet",
         _ => "cache,wallet,db,function,actor,workflow",
     }
 }
@@ -91,7 +95,7 @@ fn formats(program: &Path) -> Result<(u64, u64)> {
     let number = |name: &str| version["formats"][name].as_u64();
     match (number("oldest"), number("newest")) {
         (Some(oldest), Some(newest)) => Ok((oldest, newest)),
-        _ => bail!("{} reports no format versions, so it is too old for a rolling upgrade", program.display()),
+        _ => bail!("{} reports no format versions, so it is too old to upgrade from", program.display()),
     }
 }
 
@@ -99,25 +103,20 @@ async fn run(Options { from, seed, limits_services }: Options) -> Result<()> {
     let (earlier, now) = (formats(&from)?, formats(&binary::commons()?)?);
     ensure!(now.0 <= earlier.1, "the two binaries have no format in common: {earlier:?} and {now:?}");
     println!("formats: from {} to {}", earlier.1, now.1);
+    let is_rolling = earlier.1 >= FIRST_ROLLING_FORMAT;
     let configure = |number, setup: Setup| {
         let setup = setup.program(Some(from.clone()));
-        Ok(if limits_services { setup.arg("--services").arg(services_of(number, earlier.1)) } else { setup })
+        Ok(if limits_services { setup.arg("--services").arg(services_of(number, is_rolling)) } else { setup })
     };
     let mut cluster = Cluster::start_with(SIZE, None, configure).await?;
     cluster.settled(TIMEOUT).await?;
     wait_for_format(&cluster, earlier.1).await?;
-    let mut workload = Workload::begin(&cluster, seed, earlier.1).await?;
-    for number in 0..SIZE.nodes {
+    let mut workload = Workload::begin(&cluster, seed, is_rolling).await?;
+    if is_rolling {
+        upgrade_in_turn(&mut cluster, &mut workload).await?;
+    } else {
         workload.progress().await?;
-        let _down = workload.live_nodes.take_down(number).await;
-        let began = Instant::now();
-        let exit = cluster.nodes[number].stop().await?;
-        ensure!(exit.code() == Some(0), "node {} ended with {}: {}", number + 1, exit.status, exit.stderr);
-        let stopped = began.elapsed();
-        cluster.nodes[number].setup.set_program(None);
-        cluster.nodes[number].restart().await?;
-        cluster.settled(TIMEOUT).await?;
-        println!("node {}: stopped within {stopped:?}, cluster settled after {:?}", number + 1, began.elapsed());
+        upgrade_together(&mut cluster).await?;
     }
     wait_for_format(&cluster, now.1).await?;
     workload.progress().await?;
@@ -125,6 +124,44 @@ async fn run(Options { from, seed, limits_services }: Options) -> Result<()> {
     check_downgrade(&mut cluster, &from, earlier.1 < now.1).await?;
     cluster.check_no_panic()?;
     println!("no violation");
+    Ok(())
+}
+
+async fn upgrade_in_turn(cluster: &mut Cluster, workload: &mut Workload) -> Result<()> {
+    for number in 0..SIZE.nodes {
+        workload.progress().await?;
+        let _down = workload.live_nodes.take_down(number).await;
+        let began = Instant::now();
+        stop(cluster, number).await?;
+        let stopped = began.elapsed();
+        cluster.nodes[number].setup.set_program(None);
+        cluster.nodes[number].restart().await?;
+        cluster.settled(TIMEOUT).await?;
+        println!("node {}: stopped within {stopped:?}, cluster settled after {:?}", number + 1, began.elapsed());
+    }
+    Ok(())
+}
+
+async fn upgrade_together(cluster: &mut Cluster) -> Result<()> {
+    let began = Instant::now();
+    for number in 0..SIZE.nodes {
+        stop(cluster, number).await?;
+    }
+    for node in &mut cluster.nodes {
+        node.setup.set_program(None);
+        node.spawn()?;
+    }
+    for node in &mut cluster.nodes {
+        node.ready().await?;
+    }
+    cluster.settled(TIMEOUT).await?;
+    println!("all nodes stopped together, cluster settled after {:?}", began.elapsed());
+    Ok(())
+}
+
+async fn stop(cluster: &mut Cluster, number: usize) -> Result<()> {
+    let exit = cluster.nodes[number].stop().await?;
+    ensure!(exit.code() == Some(0), "node {} ended with {}: {}", number + 1, exit.status, exit.stderr);
     Ok(())
 }
 
@@ -170,7 +207,8 @@ async fn check_downgrade(cluster: &mut Cluster, from: &Path, refused: bool) -> R
 struct Workload {
     live_nodes: LiveNodes,
     stop: Arc<AtomicBool>,
-    steady: SteadyLoad,
+    /// The calls that must never fail. Like `code`, they run only during a rolling upgrade.
+    steady: Option<SteadyLoad>,
     wallet_clients: tokio::task::JoinSet<Result<Vec<load::Record>>>,
     keys: tokio::task::JoinSet<Result<Vec<history::Event>>>,
     listeners: Vec<Listeners>,
@@ -179,7 +217,7 @@ struct Workload {
 }
 
 impl Workload {
-    async fn begin(cluster: &Cluster, seed: u64, format: u64) -> Result<Workload> {
+    async fn begin(cluster: &Cluster, seed: u64, is_rolling: bool) -> Result<Workload> {
         let mut random = StdRng::seed_from_u64(seed);
         let (live_nodes, stop, recorder) = (LiveNodes::default(), Arc::<AtomicBool>::default(), Recorder::default());
         cluster.http_clients(0).into_iter().for_each(|listener| live_nodes.add(listener));
@@ -189,12 +227,11 @@ impl Workload {
             counting.push(cluster.client(number).await?);
         }
         check::create(&listeners[0]).await?;
-        let code =
-            if format < code::FIRST_FORMAT { None } else { Some(CodeLoad::start(cluster, &live_nodes, seed).await?) };
+        let code = if is_rolling { Some(CodeLoad::start(cluster, &live_nodes, seed).await?) } else { None };
         let until = Until::Stopped(stop.clone());
         let wallet_clients = load::start("drill", &listeners, &mut random, &until);
         let keys = Keys::new("drill", recorder.clone()).start(&listeners, &mut random, &until);
-        let steady = SteadyLoad::start(counting, &live_nodes, false);
+        let steady = is_rolling.then(|| SteadyLoad::start(counting, &live_nodes, false));
         Ok(Workload { live_nodes, stop, steady, wallet_clients, keys, listeners, recorder, code })
     }
 
@@ -207,11 +244,13 @@ impl Workload {
 
     async fn end(self, cluster: &Cluster) -> Result<String> {
         self.stop.store(true, Ordering::Relaxed);
-        let stats = self.steady.end().await.context("a call failed")?;
+        if let Some(steady) = self.steady {
+            let stats = steady.end().await.context("a call failed")?;
+            steady::check(&stats, &cluster.http(1)).await?;
+        }
         if let Some(code) = self.code {
             code.end().await?;
         }
-        steady::check(&stats, &cluster.http(1)).await?;
         let records = load::collect(self.wallet_clients).await?;
         let mut before = Default::default();
         check::era(&self.listeners[0], &records, &mut before).await?;
