@@ -36,7 +36,7 @@ pub type Stage = (Target, &'static [&'static str]);
 
 pub const STAGES: &[Stage] = &[
     (Target::Account, &["RecordRestore"]),
-    (Target::Account, &["UpdateV2"]),
+    (Target::Account, &["Update"]),
     (Target::Account, &["account.WriteNotes"]),
     (Target::Account, &["Erase"]),
     (Target::Account, &["Erase", "Import"]),
@@ -45,7 +45,7 @@ pub const STAGES: &[Stage] = &[
     (Target::Account, &["Erase", "RecordRestore", "Update"]),
     (Target::Account, &["Erase", "RecordRestore", "RecordRestore"]),
     (Target::Copy, &["RecordRestore", "Create"]),
-    (Target::Copy, &["UpdateV2"]),
+    (Target::Copy, &["Update"]),
     (Target::Copy, &["Erase", "sessions"]),
     (Target::Copy, &["url.Note"]),
     (Target::Copy, &["Erase", "RecordRestore", "RecordRestore"]),

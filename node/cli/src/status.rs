@@ -22,9 +22,13 @@ fn text(status: &Value) -> String {
         ("this node", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
         ("groups", format!("{}, of which {led} have a known leader", list("groups").len())),
         ("can lose", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
+        ("replicas", format!("up to {} of each group", said("replication"))),
     ];
-    // A node of an earlier release does not report the factor.
-    facts.extend(status["replication"].as_u64().map(|factor| ("replicas", format!("up to {factor} of each group"))));
+    let migration = &status["migration"];
+    if !migration.is_null() {
+        let [from, step, done] = ["from", "step", "done"].map(|name| plain(&migration[name]));
+        facts.push(("migration", format!("from format {from}, at the {step}, {done} done")));
+    }
     let nodes = list("nodes").iter().map(|node| {
         let cells = ["state", "disk", "groups_led", "replicas", "version", "listen"].map(|name| plain(&node[name]));
         [format!("n{}", node["id"])].into_iter().chain(cells).collect()
@@ -36,6 +40,7 @@ fn text(status: &Value) -> String {
     let warnings = [
         (status["cut_off"] == true).then_some("this node reaches too few other nodes to serve calls"),
         (status["stopping"] == true).then_some("this node is stopping"),
+        migration["error"].as_str().filter(|why| !why.is_empty()),
         status["clock"].as_str(),
         status["advice"].as_str(),
     ];

@@ -136,7 +136,7 @@ impl Shop {
 
         let scopes = ["wallet:Transfer", "db:Create"];
         let env_vars = json!({ "CARRIER": carrier.url });
-        let deploy = json!({ "source": source, "scopes": scopes, "env_vars": env_vars, "edition": 2027 });
+        let deploy = json!({ "source": source, "scopes": scopes, "env_vars": env_vars });
         for node in cluster.http_clients(0) {
             node.call_compiled("/v1/workflow/Deploy", deploy.clone()).await?.done()?;
         }

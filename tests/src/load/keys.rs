@@ -109,10 +109,11 @@ async fn over_rust(client: &Client, key: &str, operation: Operation) -> Result<O
             let request = cache::SetRequest { key, value: value.to_string(), ..Default::default() };
             client.call(request).await.map(|_| None)
         }
-        Operation::Add(value) => {
-            client.call(cache::IncrementRequest { key, value }).await.map(|reply| Some(reply.value.to_string()))
-        }
-        Operation::Delete => client.call(cache::DeleteRequest { key }).await.map(|_| None),
+        Operation::Add(value) => client
+            .call(cache::IncrementRequest { key, value, ..Default::default() })
+            .await
+            .map(|reply| Some(reply.value.to_string())),
+        Operation::Delete => client.call(cache::DeleteRequest { key, ..Default::default() }).await.map(|_| None),
     };
     match done {
         Ok(returned) => Ok(Some(Answer::Done(returned.map(parse_value).transpose()?.flatten()))),

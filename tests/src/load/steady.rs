@@ -102,6 +102,7 @@ pub async fn check(stats: &[ClientStats], listener: &Http) -> Result<()> {
 /// Increments, reads and lists keys with the Rust client.
 async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<ClientStats> {
     let mut stats = ClientStats { key: format!("rust-{number}"), count: 0, latencies: vec![] };
+    let increment = |key| cache::IncrementRequest { key, value: 1, ..Default::default() };
     for turn in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
@@ -110,8 +111,8 @@ async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBoo
         let under_id = client.with_request_id(format!("{key}-{turn}"));
         let what = format!("call {turn} of {key}");
         let seen = match turn % 8 {
-            0..3 if !ids => client.call(cache::IncrementRequest { key, value: 1 }).await.map(|reply| reply.value),
-            0..5 => under_id.call(cache::IncrementRequest { key, value: 1 }).await.map(|reply| reply.value),
+            0..3 if !ids => client.call(increment(key)).await.map(|reply| reply.value),
+            0..5 => under_id.call(increment(key)).await.map(|reply| reply.value),
             5..7 => client.call(cache::GetRequest { key }).await.map(|reply| reply.value.parse().unwrap_or_default()),
             _ => client.call(cache::ListKeysRequest::default()).await.map(|_| stats.count),
         };

@@ -135,7 +135,8 @@ impl Listeners {
                 client.call(request).await.map(|reply| reply.balance)
             }
             Action::Increment { counter, by } => {
-                let request = cache::IncrementRequest { key: counter_key(self.era, counter), value: by };
+                let request =
+                    cache::IncrementRequest { key: counter_key(self.era, counter), value: by, ..Default::default() };
                 client.call(request).await.map(|reply| reply.value)
             }
         }

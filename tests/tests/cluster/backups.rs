@@ -176,26 +176,13 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
 }
 
 #[tokio::test]
-async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> Result<()> {
-    let (temp_dir, mut node) = (TempDir::new()?, setup()?.env("COMMONS_FORMATS", "2-4").start().await?);
+async fn the_log_is_archived_only_while_the_setting_is_on() -> Result<()> {
+    let (temp_dir, node) = (TempDir::new()?, setup()?.start().await?);
     let [store, other] = ["backups", "other"].map(|name| temp_dir.path().join(name));
     ensure!(run_cli(&node, &["config", "set", "backup.archive_every", "2m"])?.err.contains("at most 1m"));
     run(&node, &["config", "set", "backup.to", &text(&store)])?;
     wait::until("backup", TIMEOUT, || async { Ok(node.stderr().contains("made a backup").then_some(())) }).await?;
-    let manifest = std::fs::read_dir(store.join("manifests"))?.next().context("no manifest was written")??.path();
-    ensure!(!store.join("log").exists() && !std::fs::read_to_string(manifest)?.contains("\"log\""));
-
-    // That backup records no log position to replay the archive from, so the upgrade to format 5 triggers a new backup.
-    node.kill()?;
-    node.setup.set_env("COMMONS_FORMATS", "2-5");
-    node.restart().await?;
-    let has_base = || Ok(run(&node, &["backup", "list", "--from", &text(&store)])?.contains("-gap").then_some(()));
-    wait::until("the backup that the archive starts from", TIMEOUT, || async {
-        wait::pass(Duration::from_millis(300)).await;
-        has_base()
-    })
-    .await?;
-    ensure!(store.join("log").is_dir());
+    wait::until("the archive", TIMEOUT, || std::future::ready(Ok(store.join("log").is_dir().then_some(())))).await?;
 
     run(&node, &["config", "set", "backup.archive_every", "0"])?;
     run(&node, &["config", "set", "backup.to", &text(&other)])?;

@@ -116,6 +116,7 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
     assert!(has(r#""reference":"rent""#) && !has(SECRET) && !has("neighbour"));
     assert!(std::fs::read(dir.join("file/blobs/1"))? == film());
     cli(to, "import --account moved", dir)?;
+    call(&to.caller(), "_/ResumeTimers", json!({"account": "moved"})).await?;
     assert_eq!(visible_data(&moved).await?, before);
     assert_eq!(call(&moved, "otp/Validate", json!({"id": "ada", "code": code})).await?["success"], true);
     let next = async || anyhow::Ok(call(&moved, "cron/Jobs", json!({})).await?["jobs"][0]["next"].clone());
@@ -144,19 +145,19 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
 
 #[tokio::test]
 async fn an_export_can_be_imported_only_into_a_cluster_that_has_its_format_active() -> Result<()> {
-    let old = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", "2-3").start().await?;
-    let (new, temp_dir) = (Setup::new(Verb::Start)?.start().await?, TempDir::new()?);
-    let (of_old, of_new) = (&temp_dir.path().join("old"), &temp_dir.path().join("new"));
-    for (node, dir) in [(&old, of_old), (&new, of_new)] {
-        call(&node.caller(), "cache/Set", json!({"key": "a", "value": "1"})).await?;
-        cli(node, "export --account local", dir)?;
-        node.caller().new_account("copy").await?;
-    }
-    assert_refused(cli(&old, "import --account copy", of_new), "the cluster uses format 3");
-    assert_eq!(stored(&old, "copy").await?, 0);
-    cli(&new, "import --account copy", of_old)?;
-    assert!(stored(&new, "copy").await? > 0);
-    old.check_no_panic().and(new.check_no_panic())
+    let (node, temp_dir) = (Setup::new(Verb::Start)?.start().await?, TempDir::new()?);
+    let (dir, active) = (&temp_dir.path().join("export"), wire::Formats::KNOWN.newest.0);
+    call(&node.caller(), "cache/Set", json!({"key": "a", "value": "1"})).await?;
+    cli(&node, "export --account local", dir)?;
+    node.caller().new_account("copy").await?;
+    let path = dir.join("manifest.json");
+    let mut manifest: Value = serde_json::from_slice(&std::fs::read(&path)?)?;
+    assert_eq!(manifest["format"], active);
+    manifest["format"] = (active + 1).into();
+    std::fs::write(path, manifest.to_string())?;
+    assert_refused(cli(&node, "import --account copy", dir), &format!("the cluster uses format {active}"));
+    assert_eq!(stored(&node, "copy").await?, 0);
+    node.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -344,7 +345,7 @@ async fn run_examples(http: &Http) -> Result<Vec<String>> {
             if endpoint.destructive || matches!(endpoint.kind, wire::Kind::Stream | wire::Kind::Local) {
                 continue;
             }
-            let name = format!("{}/{}", service.name(), endpoint.public_name());
+            let name = format!("{}/{}", service.name(), endpoint.name);
             let body = ids.iter().fold(example.request.to_string(), |body, (shown, real)| body.replace(shown, real));
             let reply = http.call_compiled(&format!("/v1/{name}"), serde_json::from_str(&body)?).await?;
             let json = reply.json()?;

@@ -45,7 +45,7 @@ pub async fn bind(
     let mut addresses = vec![];
     let installed = installations::list(&lock.client, &lock.account).await?;
     let places = installations::ids(&installed).map(|id| ("function", id)).chain([("app", "")]);
-    for (kind, id) in places.filter(|(service, _)| lock.is_upgraded && has_rows(service)) {
+    for (kind, id) in places.filter(|(service, _)| has_rows(service)) {
         let (lock, name) =
             (&lock.inside(id), |guest: &Value| installations::qualified(&installed, id, text(&guest["name"])));
         let wanted_id = |guest: &Value| match is_copy {

@@ -7,17 +7,16 @@
 use super::folder::{self, Exported, Manifest, Writer, at};
 use super::installations;
 use super::page_tokens::PageTokens;
+use super::suspension::request_to_suspend;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::system::account_data::{
-    ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, PACKAGE_WITH_INSTALLATIONS, Portable, StoredRequest,
-};
+use actors::system::account_data::{ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, Portable, StoredRequest};
 use actors::system::parked::ParkedRequest;
 use actors::system::tables::JobsRequest;
 use client::Client;
 use node_server::accounts::TRUSTED;
-use node_server::accounts::api::{UpdateRequest, UpdateV2Request, WhoamiRequest};
+use node_server::accounts::api::WhoamiRequest;
 use node_server::accounts::restores::api::RestoresRequest;
 use sdk::runtime::account_key::AccountKey;
 use service_package::IN_PACKAGES;
@@ -92,9 +91,6 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
 
 /// Fails if a restore or an import of the whole account has not finished, unless the operator has resumed the account.
 async fn refuse_incomplete(client: &Client, account: &str) -> Result<(), Failure> {
-    if super::active_format(client).await? < wire::Format::V6 {
-        return Ok(());
-    }
     let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
     match unfinished.iter().any(|it| it.account == account && it.erased) {
         true => Err(Failure::Run(format!(
@@ -118,25 +114,23 @@ pub async fn export_quiet(client: &Client, account: &str, dir: &Path) -> Result<
 
 async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<Manifest, Failure> {
     let mut exported = vec![];
-    let exports_replies = super::active_format(client).await? >= wire::Format::V6;
     let installed = installations::list(client, &asked.account).await?;
     for id in installations::ids(&installed) {
         let account = installations::account(&asked.account, id);
-        let with_replies = match services.first().filter(|_| exports_replies) {
-            Some(any) => Some(read_replies(client, &account, any, |_| Ok(())).await?),
-            None => None,
+        let with_replies = match services.first() {
+            Some(any) => read_replies(client, &account, any, |_| Ok(())).await?,
+            None => BTreeSet::new(),
         };
         for name in services.iter().filter(|name| id.is_empty() || is_inside(name)) {
             let shown = installations::qualified(&installed, id, name);
-            exported.extend(service(client, asked, id, name.clone(), &shown, with_replies.as_ref()).await?);
+            exported.extend(service(client, asked, id, name.clone(), &shown, &with_replies).await?);
         }
     }
     if installations::list(client, &asked.account).await? != installed {
         return Err(Failure::Run("a package was installed or erased during the export: run it again".into()));
     }
     // The format is read after the rows, because it may be raised during the export.
-    Ok(Manifest::new(asked.account.clone(), super::active_format(client).await?, exported)
-        .with_installations(installed))
+    Ok(Manifest::new(asked.account.clone(), super::active_format(client).await?, exported, installed))
 }
 
 /// Returns whether an installation can have rows or stored replies in this service.
@@ -147,12 +141,7 @@ fn is_inside(service: &str) -> bool {
 /// Suspends the account. It is not resumed afterwards, because later writes would be missing from the export.
 async fn suspend(client: &Client, account: &str, wait: Duration) -> Result<(), Failure> {
     refuse_own_account(client, account, "--suspend").await?;
-    if super::active_format(client).await? >= wire::Format::V6 {
-        let update = UpdateV2Request::default().account(account.into());
-        crate::stops::after_request(client, update.suspended(Some(true)).stop_timers(true)).await?;
-    } else {
-        client.call(UpdateRequest { account: account.into(), suspended: Some(true), ..Default::default() }).await?;
-    }
+    crate::stops::after_request(client, request_to_suspend(account)).await?;
     output::remark(&format!("{account} stays suspended until you run `commons account resume {account}`"));
     wait_for_suspension().await;
     wait_for_jobs(client, account, "", wait).await
@@ -160,16 +149,11 @@ async fn suspend(client: &Client, account: &str, wait: Duration) -> Result<(), F
 
 /// Fails if suspending `account`, which `flag` asks for, would lock the caller out.
 pub async fn refuse_own_account(client: &Client, account: &str, flag: &str) -> Result<(), Failure> {
-    if is_own_account(client, account).await? {
+    let me = client.call(WhoamiRequest {}).await?;
+    if me.account == account && me.token != "root" {
         return Err(Failure::Usage(format!("{flag}: this token belongs to {account} and would lock itself out")));
     }
     Ok(())
-}
-
-/// Returns whether suspending `account` would block the client's own token.
-pub async fn is_own_account(client: &Client, account: &str) -> Result<bool, Failure> {
-    let me = client.call(WhoamiRequest {}).await?;
-    Ok(me.account == account && me.token != "root")
 }
 
 /// Waits until every node refuses the calls of an account that has just been suspended.
@@ -211,30 +195,26 @@ async fn wait_for_own_jobs(client: &Client, account: String, service: &str, give
 }
 
 /// Exports one service of the account or of an installation, which the user knows as `shown`. Returns `None` if it has
-/// no data. `with_replies` names the services that store replies, if the cluster can export those.
+/// no data. `with_replies` names the services that store replies.
 async fn service(
     client: &Client,
     asked: &Export,
     installation: &str,
     service: String,
     shown: &str,
-    with_replies: Option<&BTreeSet<String>>,
+    with_replies: &BTreeSet<String>,
 ) -> Result<Option<Exported>, Failure> {
     let dir = folder::of_service(&asked.dir, installation, &service)?;
     let account = installations::account(&asked.account, installation);
-    let has_packages = service == "package" && super::active_format(client).await? >= wire::Format::V6;
-    let name = if has_packages { PACKAGE_WITH_INSTALLATIONS } else { &service };
-    let request = ExportRequest { account: account.clone(), service: name.into(), cursor: String::new() };
+    let request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
     let give_up = Instant::now() + Duration::from_secs(asked.wait.into());
     let mut before = read(client, request.clone(), None).await?;
-    if before.rows == 0 && !before.under_way && !with_replies.is_some_and(|names| names.contains(&service)) {
+    if before.rows == 0 && !before.under_way && !with_replies.contains(&service) {
         return Ok(None);
     }
     loop {
         let mut writer = Writer::create(&dir).map_err(at(&dir))?;
-        if with_replies.is_some() {
-            read_replies(client, &account, &service, |row| writer.push(row).map_err(at(&dir))).await?;
-        }
+        read_replies(client, &account, &service, |row| writer.push(row).map_err(at(&dir))).await?;
         let reading = read(client, request.clone(), Some((&mut writer, &dir))).await?;
         let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
         if consistent || (is_late && asked.allow_changes.iter().any(|allowed| allowed == shown)) {

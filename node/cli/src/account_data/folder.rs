@@ -19,9 +19,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use wire::{Bytes, Format, Rfc3339};
 
-/// The newest version of the manifest. Version 2 has the same layout as version 1, and is written for exports in format
-/// 4 or later. The first release does not check `format`, so the higher version is what makes it refuse such an export.
-/// Version 3 is written for an account with installations, whose rows an older program would import into the host.
+/// The version of the manifest that is written. Versions 1 and 2 have the same layout, without installations.
 const VERSION: u32 = 3;
 const MANIFEST: &str = "manifest.json";
 const ROWS: &str = "rows.jsonl";
@@ -113,23 +111,18 @@ pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
 }
 
 impl Manifest {
-    pub fn new(account: String, format: Format, services: Vec<Exported>) -> Manifest {
-        let version = if format > first_release() { 2 } else { 1 };
+    pub fn new(account: String, format: Format, services: Vec<Exported>, installations: Installations) -> Manifest {
         Manifest {
-            version,
+            version: VERSION,
             format,
             account,
             services,
-            installations: Installations::new(),
+            installations,
             suspended: false,
             page_tokens: None,
             time: None,
             cluster: None,
         }
-    }
-
-    pub fn with_installations(self, installations: Installations) -> Manifest {
-        Manifest { version: if installations.is_empty() { self.version } else { VERSION }, installations, ..self }
     }
 
     pub fn has_rows(&self, service: &str) -> bool {
@@ -138,7 +131,7 @@ impl Manifest {
 
     /// Refuses an export whose rows a cluster might misread. `active` is the format that the cluster uses.
     pub fn check_format(&self, active: Format) -> Result<(), Failure> {
-        if self.format <= active.max(first_release()) {
+        if self.format <= active {
             return Ok(());
         }
         Err(Failure::Run(format!(
@@ -287,19 +280,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_export_of_the_first_release_imports_into_every_format() {
+    fn an_export_that_names_no_format_is_of_the_first_release() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(MANIFEST), r#"{"version":1,"account":"acme","services":[]}"#).unwrap();
         let manifest = Manifest::read(dir.path()).unwrap();
-        assert!([2, 3, 4].iter().all(|active| manifest.check_format(Format(*active)).is_ok()));
+        assert_eq!(manifest.format, Format::V3);
+        assert!(manifest.check_format(Format::V8).is_ok());
     }
 
     #[test]
     fn importing_an_export_requires_its_format_to_be_active_in_the_cluster() {
         let dir = tempfile::tempdir().unwrap();
-        Manifest::new("acme".into(), Format::V4, vec![]).write(dir.path()).unwrap();
+        Manifest::new("acme".into(), Format(9), vec![], Installations::new()).write(dir.path()).unwrap();
         let manifest = Manifest::read(dir.path()).unwrap();
-        assert!(manifest.check_format(Format::V3).is_err() && manifest.check_format(Format::V4).is_ok());
-        assert_eq!((manifest.version, Manifest::new("acme".into(), Format::V3, vec![]).version), (2, 1));
+        assert!(manifest.check_format(Format::V8).is_err() && manifest.check_format(Format(9)).is_ok());
     }
 }

@@ -1,19 +1,19 @@
 //! `commons import` loads an export into an account.
 //!
-//! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. Timers are
-//! written last, because they may fire as soon as they exist. The account is suspended meanwhile, so that an
-//! interrupted import serves no partial data.
+//! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. The account
+//! is suspended meanwhile, so that an interrupted import serves no partial data. The rows of an earlier format are
+//! [migrated](super::migration) before anything else reads them.
 //!
-//! Under edition 2027 an import works like a restore. Its timers stay paused, and if it replaces the account's own data,
-//! it keeps what has [happened since](super::present) the export.
+//! An import works like a restore. Its timers stay paused, and if it replaces the account's own data, it keeps what has
+//! [happened since](super::present) the export.
 
 use super::folder::Manifest;
 use super::notes::Notes;
-use super::pass::{Imported, Pass};
+use super::pass::Pass;
 use super::present::{Ended, Present};
 use super::source::Source;
 use super::suspension::{put_into_service, suspend};
-use super::{Lock, STEPS_WAIT, addresses, pages};
+use super::{Lock, STEPS_WAIT, addresses, migration, pages};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
@@ -21,7 +21,6 @@ use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
 use node_server::accounts::api as accounts;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest, RestoresRequest};
 use std::path::PathBuf;
-use wire::Edition;
 
 #[derive(clap::Args)]
 pub struct Import {
@@ -36,14 +35,11 @@ pub struct Import {
     /// Where another account has an address, leave out the short link, and import the function or app without it
     #[arg(long)]
     skip_taken: bool,
-    /// With 2027, timers stay paused, and replacing the account's own data revives no user or session [default: 2026]
-    #[arg(long, value_name = "YEAR")]
-    edition: Option<Edition>,
     /// Do not suspend the users who were deleted or suspended since the export
-    #[arg(long, requires_all = ["edition", "replace"])]
+    #[arg(long, requires = "replace")]
     revive_users: bool,
     /// Whether the export is older or newer than the data that it replaces [default: older, if this cluster made it]
-    #[arg(long, value_name = "AGE", requires_all = ["edition", "replace"])]
+    #[arg(long, value_name = "AGE", requires = "replace")]
     export_is: Option<Age>,
 }
 
@@ -53,16 +49,20 @@ enum Age {
     Newer,
 }
 
+/// What an import has written.
+struct Written {
+    /// The names that belong to other accounts, each after its service.
+    taken: Vec<(String, String)>,
+    has_paused_timers: bool,
+    /// The lines for the operator.
+    lines: Vec<String>,
+}
+
 pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Result<(), Failure> {
     let (manifest, client) = (&Manifest::read(&asked.dir)?, &super::connect(target).await?);
-    let active = super::active_format(client).await?;
-    manifest.check_format(active)?;
-    let edition = asked.edition.unwrap_or_default();
-    edition.check_format(|format| active >= format).map_err(|error| Failure::Run(error.detail))?;
+    manifest.check_format(super::active_format(client).await?)?;
     let account = asked.account.as_ref().unwrap_or(&manifest.account);
-    if asked.is_like_restore() {
-        super::refuse_own_account(client, account, "--edition").await?;
-    }
+    super::refuse_own_account(client, account, "--account").await?;
     // The account must exist, or the imported rows would belong to whoever creates an account with that name later.
     match client.call(accounts::ReadRequest { account: account.clone() }).await {
         Ok(found) if !found.deleted => {}
@@ -82,33 +82,24 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     let account = &lock.account;
     asked.refuse_data(lock).await?;
     asked.refuse_unknown_age(lock, manifest).await?;
-    let paused = asked.is_like_restore();
-    let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused };
-    let Imported { taken, timers } = check.all().await?;
-    asked.refuse_taken(&taken)?;
-    if !asked.is_like_restore() {
-        warn_of_exact_copy(lock, manifest, timers).await?;
-    }
-    let record = begin(lock, paused).await?;
+    let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true };
+    asked.refuse_taken(&check.all().await?.taken)?;
+    let record = begin(lock).await?;
     if let Err(failure) = asked.refuse_data(lock).await {
         // The account has been written to since it was checked.
-        return finish(lock, record.map(|record| record.paused(false))).await.and(Err(failure));
+        return finish(lock, record).await.and(Err(failure));
     }
     let written = async {
-        if let Some(record) = record.as_ref().filter(|record| !record.erased) {
-            if asked.is_like_restore() {
-                super::wait_for_jobs(&lock.client, account, "actor", STEPS_WAIT).await?;
-            }
-            summarise(lock, record).await?;
+        if !record.erased {
+            super::wait_for_jobs(&lock.client, account, "actor", STEPS_WAIT).await?;
+            summarise(lock, &record).await?;
         }
         replace(asked, check).await
     };
-    let (taken, lines) = written.await.inspect_err(|_| {
-        let edition = asked.edition.map(|edition| format!(" --edition {edition}")).unwrap_or_default();
-        output::remark(&format!("the import is incomplete; run it again with --account {account} --replace{edition}"));
+    let Written { taken, has_paused_timers, lines } = written.await.inspect_err(|_| {
+        output::remark(&format!("the import is incomplete; run it again with {}", record.flags_to_repeat()));
     })?;
-    let has_paused = paused && timers > 0;
-    finish(lock, record.map(|record| record.paused(has_paused))).await?;
+    finish(lock, record.paused(has_paused_timers)).await?;
     for (service, name) in taken {
         output::remark(&match service.as_str() {
             "function" | "app" => {
@@ -118,7 +109,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         });
     }
     lines.iter().for_each(|line| output::remark(line));
-    if has_paused {
+    if has_paused_timers {
         output::remark(&format!(
             "its timers and queued deliveries stay paused until you run: commons resume --account {account}"
         ));
@@ -126,8 +117,8 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     Ok(())
 }
 
-/// Replaces the account's data. Returns the names that belong to other accounts, and the lines for the operator.
-async fn replace(asked: &Import, check: Pass<'_>) -> Result<(Vec<(String, String)>, Vec<String>), Failure> {
+/// Replaces the data of the suspended account.
+async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     let Pass { lock, dir, manifest, .. } = check;
     let export = Source::Export { dir, manifest };
     let present = asked.later_state(lock, manifest).await?;
@@ -140,8 +131,10 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<(Vec<(String, String
         lock.call(EraseRequest { account: lock.account.clone() }).await?;
     }
     let keeps = |service: &str, row: &Portable| !ended.has_credential(service, row);
-    let taken = Pass { dry_run: false, keeps: &keeps, ..check }.all().await?.taken;
-    asked.refuse_taken(&taken)?;
+    let imported = Pass { dry_run: false, keeps: &keeps, ..check }.all().await?;
+    asked.refuse_taken(&imported.taken)?;
+    let migrates = migration::is_needed(manifest);
+    let findings = if migrates { migration::run(lock, manifest).await? } else { vec![] };
     if let Some(present) = &present {
         present.mark_effects(lock, export).await?;
     }
@@ -155,39 +148,13 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<(Vec<(String, String
     } else {
         lines.extend(ended.suspend_users(lock).await?);
     }
-    Ok((taken, lines))
+    lines.extend(findings);
+    Ok(Written { taken: imported.taken, has_paused_timers: imported.timers > 0 || migrates, lines })
 }
 
-async fn warn_of_exact_copy(lock: &Lock, manifest: &Manifest, timers: u64) -> Result<(), Failure> {
-    if !manifest.suspended && (timers > 0 || manifest.has_rows("actor")) {
-        output::remark(
-            "warning: if the original account has run since the export, this copy repeats its schedules, queued mail \
-             and unfinished work. To move an account, export it with --suspend. To keep a copy paused, import it with \
-             --edition 2027",
-        );
-    }
-    let stored = lock.call(StoredRequest { account: lock.account.clone() }).await?.services;
-    let is_replaced = |name: &str| manifest.has_rows(name) && stored.iter().any(|usage| usage.service == name);
-    if lock.account == manifest.account && ["user", "actor"].into_iter().any(is_replaced) {
-        output::remark(
-            "warning: users and sessions that have ended since the export will work again, and `once` steps can \
-             repeat. To go back in time, `commons restore --account` is safer, and so is --edition 2027",
-        );
-    }
-    Ok(())
-}
-
-/// Records that the import is unfinished, and suspends the account. There is no record if it cannot be suspended.
-async fn begin(lock: &Lock, paused: bool) -> Result<Option<RecordRestoreRequest>, Failure> {
+/// Records that the import is unfinished, and suspends the account.
+async fn begin(lock: &Lock) -> Result<RecordRestoreRequest, Failure> {
     let (client, account) = (&lock.client, &lock.account);
-    if !lock.is_upgraded || super::export::is_own_account(client, account).await? {
-        let why = if lock.is_upgraded { "this token belongs to it" } else { "not every node is upgraded" };
-        output::remark(&format!(
-            "warning: the import does not suspend account {account}, because {why}; \
-             its calls can see partial data until the import has finished"
-        ));
-        return Ok(None);
-    }
     let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
     let earlier = unfinished.iter().find(|earlier| earlier.account == *account && earlier.part.is_empty());
     let was_suspended = client.call(accounts::ReadRequest { account: account.clone() }).await?.suspended;
@@ -196,7 +163,6 @@ async fn begin(lock: &Lock, paused: bool) -> Result<Option<RecordRestoreRequest>
     let record = RecordRestoreRequest::default()
         .account(account.clone())
         .command(IMPORT.into())
-        .paused(paused)
         .point(earlier.map_or(now, |earlier| earlier.point))
         .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
         .erased(earlier.is_some_and(|earlier| earlier.erased));
@@ -204,7 +170,7 @@ async fn begin(lock: &Lock, paused: bool) -> Result<Option<RecordRestoreRequest>
     // The operator's own suspension does not stop all timers.
     suspend(lock).await?;
     super::wait_for_suspension().await;
-    Ok(Some(record))
+    Ok(record)
 }
 
 /// Stores a summary of the account for a restore that undoes the import, and records that the data is now incomplete.
@@ -218,8 +184,7 @@ async fn summarise(lock: &Lock, record: &RecordRestoreRequest) -> Result<(), Fai
 }
 
 /// Deletes the record before the account serves, so that nobody is advised to replace data that has new writes.
-async fn finish(lock: &Lock, record: Option<RecordRestoreRequest>) -> Result<(), Failure> {
-    let Some(record) = record else { return Ok(()) };
+async fn finish(lock: &Lock, record: RecordRestoreRequest) -> Result<(), Failure> {
     Notes::conclude(lock, &record).await?;
     lock.call(record.clone().finished(true)).await?;
     let resumed = put_into_service(lock, record.suspends).await;
@@ -230,10 +195,6 @@ async fn finish(lock: &Lock, record: Option<RecordRestoreRequest>) -> Result<(),
 }
 
 impl Import {
-    fn is_like_restore(&self) -> bool {
-        self.edition >= Some(Edition::E2027)
-    }
-
     async fn refuse_data(&self, lock: &Lock) -> Result<(), Failure> {
         if self.replace {
             return Ok(());
@@ -245,7 +206,7 @@ impl Import {
     }
 
     fn goes_back(&self, lock: &Lock, manifest: &Manifest) -> bool {
-        self.is_like_restore() && lock.account == manifest.account && self.export_is != Some(Age::Newer)
+        lock.account == manifest.account && self.export_is != Some(Age::Newer)
     }
 
     /// An account that moves back has users whom the replaced data lacks. They look like users who were deleted since

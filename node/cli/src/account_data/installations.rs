@@ -12,9 +12,6 @@ pub type Installations = BTreeMap<String, String>;
 
 /// Returns the installations of `host`, except those that are being erased. A project's endpoints have no rows.
 pub async fn list(client: &Client, host: &str) -> Result<Installations, Failure> {
-    if super::active_format(client).await? < wire::Format::V6 {
-        return Ok(Installations::new());
-    }
     let listed = match step(client, host, "package.List", json!({})).await {
         // The node was built without packages.
         Err(error) if error.is(&BAD_FIELD) => Value::Null,

@@ -8,7 +8,7 @@ use node_server::accounts::restores::api::{LOCKED_CALL, LockRestoreRequest};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wire::{Format, Request};
+use wire::Request;
 
 const RENEW_EVERY: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_millis(250);
@@ -23,20 +23,15 @@ pub struct Lock {
     pub(super) client: Client,
     pub account: String,
     holder: String,
-    /// The format that the cluster used when the lock was taken.
-    pub format: Format,
-    /// Whether format 6 is active. An older cluster has no locks, and lacks some steps of a restore.
-    pub is_upgraded: bool,
 }
 
 impl Lock {
     /// Takes the lock. It waits for that of a killed command to end, and fails if a running command has it.
     pub async fn take(client: &Client, account: &str, part: &str) -> Result<Lock, Failure> {
-        let format = super::active_format(client).await?;
-        let (holder, is_upgraded) = (format!("{:016x}", rand::random::<u64>()), format >= Format::V6);
-        let lock = Lock { client: client.clone(), account: account.into(), holder, format, is_upgraded };
+        let holder = format!("{:016x}", rand::random::<u64>());
+        let lock = Lock { client: client.clone(), account: account.into(), holder };
         let (request, mut leases) = (lock.renewal().account(account.into()).part(part.into()), BTreeSet::new());
-        while is_upgraded && let Some(until) = client.call(request.clone()).await?.busy_until {
+        while let Some(until) = client.call(request.clone()).await?.busy_until {
             leases.insert(until);
             if leases.len() > RENEWALS_OF_LIVE_HOLDER {
                 return Err(Failure::Run(format!(
@@ -56,9 +51,6 @@ impl Lock {
 
     /// Renews the lock until `work` has ended, and then releases it.
     pub async fn hold<T>(&self, work: impl Future<Output = T>) -> T {
-        if !self.is_upgraded {
-            return work.await;
-        }
         let (client, renewal) = (self.client.clone(), self.renewal());
         let renewing = tokio::spawn(async move {
             loop {
@@ -86,10 +78,7 @@ impl Lock {
     }
 
     fn for_one_call(&self) -> Client {
-        match self.is_upgraded {
-            true => self.client.with_request_id(format!("{LOCKED_CALL}{}-{:x}", self.holder, rand::random::<u128>())),
-            false => self.client.clone(),
-        }
+        self.client.with_request_id(format!("{LOCKED_CALL}{}-{:x}", self.holder, rand::random::<u128>()))
     }
 
     fn renewal(&self) -> LockRestoreRequest {

@@ -8,6 +8,7 @@ mod folder;
 mod import;
 pub mod installations;
 mod lock;
+mod migration;
 pub mod notes;
 pub mod page_tokens;
 pub mod pages;
@@ -26,7 +27,6 @@ use super::connect::ConnectArgs;
 use super::failure::Failure;
 use super::output::{self, Format};
 use super::table;
-use actors::env::{Env, SystemEnv};
 use client::Client;
 use folder::Manifest;
 use serde_json::json;
@@ -55,13 +55,11 @@ pub async fn active_format(client: &Client) -> Result<wire::Format, Failure> {
         .map_err(|why| Failure::Run(format!("the node did not report its format: {why}")))
 }
 
-/// Asks the node for the time by which it dates restore points. A node of an older release reports none, and dates
-/// them by the system clock.
+/// Asks the node for the time by which it dates restore points.
 pub async fn cluster_time(client: &Client) -> Result<Rfc3339, Failure> {
     let mut status = client.call_json("_", "Status", &json!({})).await?;
-    let time: Option<Rfc3339> = serde_json::from_value(status["time"].take())
-        .map_err(|why| Failure::Run(format!("the node reported an invalid time: {why}")))?;
-    Ok(time.unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns())))
+    serde_json::from_value(status["time"].take())
+        .map_err(|why| Failure::Run(format!("the node did not report its time: {why}")))
 }
 
 async fn cluster_id(client: &Client) -> Result<String, Failure> {

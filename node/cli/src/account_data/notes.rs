@@ -49,7 +49,7 @@ impl Page {
 impl Notes {
     pub async fn load(lock: &Lock) -> Result<Notes, Failure> {
         let mut all = vec![];
-        for page in (0_u32..).take_while(|_| lock.is_upgraded) {
+        for page in 0_u32.. {
             let Bytes(content) = Page::read(lock, page).await?.content;
             if content.is_empty() {
                 break;
@@ -60,9 +60,6 @@ impl Notes {
     }
 
     pub async fn save(&self, lock: &Lock) -> Result<(), Failure> {
-        if !lock.is_upgraded {
-            return Ok(());
-        }
         let (all, end) = (serde_json::to_vec(self).map_err(unreadable)?, [].as_slice());
         for (page, content) in all.chunks(PAGE_BYTES).chain([end]).enumerate() {
             let request = json!({ "account": lock.account, "page": page, "content": Bytes(content.into()) });

@@ -49,7 +49,7 @@ pub async fn redirect(lock: &Lock, source: &str, recorded: Option<&PageTokens>) 
         }
     };
     read_rows(&lock.client, &lock.account, SERVICE, keep).await?;
-    let public_url = if has_moved && lock.is_upgraded { addresses::public_url(lock).await? } else { None };
+    let public_url = if has_moved { addresses::public_url(lock).await? } else { None };
 
     let (mut tokens, mut rows) = (BTreeMap::<&str, String>::new(), vec![]);
     for module in files.iter().filter(|file| file.path.ends_with(".js")) {

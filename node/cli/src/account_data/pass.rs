@@ -11,7 +11,7 @@ use std::path::Path;
 /// body limit.
 const CALL_BYTES: usize = 512 << 10;
 
-/// One pass over the whole export.
+/// One pass over the whole export. The timers that it writes wait for `commons resume --account`.
 pub struct Pass<'a> {
     pub lock: &'a Lock,
     pub dir: &'a Path,
@@ -19,8 +19,6 @@ pub struct Pass<'a> {
     /// Returns whether to import a row of a service.
     pub keeps: &'a dyn Fn(&str, &Portable) -> bool,
     pub dry_run: bool,
-    /// Whether the timers wait for `commons resume --account`.
-    pub paused: bool,
 }
 
 /// The result of a pass.
@@ -36,7 +34,7 @@ impl Pass<'_> {
             self.lock.call(ImportRequest { key: of.key.clone(), ..self.request(of) }).await?;
         }
         let (taken, _) = self.rows(|table| table != TIMERS, false).await?;
-        let (_, timers) = self.rows(|table| table == TIMERS, self.paused && !self.dry_run).await?;
+        let (_, timers) = self.rows(|table| table == TIMERS, !self.dry_run).await?;
         Ok(Imported { taken, timers })
     }
 

@@ -3,17 +3,16 @@
 use super::lock::Lock;
 use crate::failure::Failure;
 use node_server::accounts::TRUSTED;
-use node_server::accounts::api::{UpdateRequest, UpdateV2Request};
+use node_server::accounts::api::UpdateRequest;
 
-/// Suspends the account, and stops its timers if the cluster can.
+/// Suspends the account, and stops its timers.
 pub async fn suspend(lock: &Lock) -> Result<(), Failure> {
-    let account = lock.account.clone();
-    if lock.is_upgraded {
-        lock.call(UpdateV2Request::default().account(account).suspended(Some(true)).stop_timers(true)).await?;
-    } else {
-        lock.call(UpdateRequest { account, suspended: Some(true), ..Default::default() }).await?;
-    }
+    lock.call(request_to_suspend(&lock.account)).await?;
     Ok(())
+}
+
+pub fn request_to_suspend(account: &str) -> UpdateRequest {
+    UpdateRequest { account: account.into(), suspended: Some(true), stop_timers: true, ..Default::default() }
 }
 
 /// Lifts the command's own suspension, and returns when every node serves the account.

@@ -3,10 +3,10 @@
 mod confirm;
 mod drill;
 mod inspect;
-mod origin;
+pub mod origin;
 mod part;
 mod restore;
-mod scratch;
+pub mod scratch;
 mod time;
 
 pub use drill::last_drill;
@@ -145,7 +145,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
 async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: Format) -> Result<(), Failure> {
     let client = target.connect().await?.with_deadline(DEADLINE);
     // If the node does not answer, the backup's own first call fails too, and that failure is reported.
-    let active = crate::account_data::active_format(&client).await.unwrap_or(wire::Format::V4);
+    let active = crate::account_data::active_format(&client).await.unwrap_or(wire::Formats::KNOWN.oldest);
     let cluster = Connection { client, active };
     let options = create::Options { name: new_name(SystemEnv.wall_ns(), rand::random()), full, scheduled: false };
     let created = create::create(&cluster, store, &options, &progress_bar("copying")).await;
@@ -241,7 +241,7 @@ fn summary(manifest: &Manifest) -> Value {
 async fn history_of(client: &Client, status: &Value) -> String {
     match client.call(CheckClaimsRequest::default()).await {
         Ok(history) => history.id,
-        // A cluster that does not know this call has never forked.
+        // A cluster whose data is older than format 7 refuses this call, and has never forked.
         Err(_) => status["cluster_id"].as_str().unwrap_or_default().into(),
     }
 }

@@ -68,7 +68,7 @@ impl Origin {
 
     /// Like [`Origin::relative_to`], with the time of the cluster that made the backups. If that does not answer, this
     /// machine's clock counts, unless it is behind the last restore point.
-    pub(super) async fn relative_to_cluster(&self, target: &ConnectArgs) -> Result<Origin, Failure> {
+    pub async fn relative_to_cluster(&self, target: &ConnectArgs) -> Result<Origin, Failure> {
         let is_absolute = |at: &Moment| time::parse(&at.text, 0) == Ok(at.ns);
         if self.at.as_ref().is_none_or(is_absolute) {
             return Ok(self.clone());
@@ -106,7 +106,7 @@ impl Origin {
     }
 
     /// Creates the data directory `data`, and prints any warnings about the chosen point.
-    pub(super) async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
+    pub async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
         self.restore_with(data, Changes::default()).await
     }
 

@@ -3,18 +3,19 @@
 //! It holds all accounts' data and the cluster secret, so its directory is private and is removed however the command
 //! ends: by the command itself, by a shell that outlives it if it is killed, or by the next command after a power loss.
 //! Like any restored cluster the node is paused, so it fires no timer, makes no outbound call and writes no backup. It
-//! has a cluster id of its own, and knows no other node's address.
+//! has a cluster id of its own, and knows no other node's address. It migrates data of an earlier format when it starts.
 
-use crate::account_data::{active_format, at};
+use crate::account_data::at;
 use crate::failure::Failure;
 use crate::output;
 use crate::spinner::Spinner;
 use actors::system::tables::OutboxRequest;
 use client::Client;
 use node_server::accounts::restores::api::RestoresRequest;
+use node_server::bootstrap::address;
 use node_server::bootstrap::secret_source::operator_token;
-use node_server::bootstrap::{address, formats};
 use node_server::deadline::DEADLINE_MAX;
+use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::os::fd::AsFd;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
@@ -23,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
-use wire::{Format, Formats};
+use wire::Formats;
 
 const PREFIX: &str = "commons-scratch-";
 /// A file that the command keeps locked. The kernel releases the lock when the command ends.
@@ -32,6 +33,7 @@ const LOG: &str = "node.log";
 /// A shell script that removes the directory when its stdin closes, which happens once the command and the node have
 /// both ended.
 const CLEANER: &str = r#"trap '' HUP INT TERM; while read -r line; do :; done; rm -rf -- "$1""#;
+/// The time limit for a start. It does not apply to a migration, whose duration grows with the data.
 const START_WITHIN: Duration = Duration::from_secs(300);
 /// How long the node gets to deliver the messages that were in flight at the restored moment.
 pub const DELIVERY_WITHIN: Duration = Duration::from_secs(60);
@@ -43,8 +45,6 @@ pub struct Scratch {
     node: Option<Child>,
     /// The shell that runs [`CLEANER`]. It is `None` on a machine without a shell.
     cleaner: Option<Child>,
-    /// The newest format to which the node upgrades its data.
-    pub format: Format,
     _in_use: File,
 }
 
@@ -67,7 +67,7 @@ impl Scratch {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", CLEANER, "sh"]).arg(&dir).process_group(0);
         let cleaner = shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok();
-        Ok(Scratch { dir, node: None, cleaner, format: Formats::KNOWN.newest, _in_use: in_use })
+        Ok(Scratch { dir, node: None, cleaner, _in_use: in_use })
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -79,32 +79,37 @@ impl Scratch {
         self.path("data")
     }
 
-    /// Starts the node, and returns an operator's client once every group answers and has delivered its messages.
+    /// Starts the node, and returns an operator's client once the data is migrated, every group answers, and the
+    /// messages are delivered.
     pub async fn start(&mut self) -> Result<Client, Failure> {
         let _spinner = Spinner::start("starting a scratch node");
         let started = self.command().and_then(|mut command| command.spawn());
         self.node = Some(started.map_err(|why| Failure::Run(format!("cannot start a scratch node: {why}")))?);
-        let (began, mut answered) = (Instant::now(), None);
+        let (mut give_up, mut answered) = (Instant::now() + START_WITHIN, None);
         let mut client = None;
         loop {
             if client.is_none() {
                 client = self.connect().await;
             }
-            // If the backup is from an earlier release, the node must first upgrade its format.
             if let Some(client) = &client
-                && active_format(client).await.is_ok_and(|active| active >= self.format)
-                && client.call(RestoresRequest::default()).await.is_ok()
-                && let Ok(outbox) = client.call(OutboxRequest::default()).await
+                && let Ok(status) = client.call_json("_", "Status", &json!({})).await
             {
-                // The wait is limited, because an unrelated account may have an undeliverable message. The code that
-                // copies an account checks that account's messages itself.
-                let is_quiet = outbox.lanes.is_empty() && outbox.cursor.is_empty();
-                if is_quiet || answered.get_or_insert_with(Instant::now).elapsed() > DELIVERY_WITHIN {
-                    return Ok(client.clone());
+                if is_migrating(&status)? {
+                    give_up = Instant::now() + START_WITHIN;
+                } else if status["format"] == Formats::KNOWN.newest.0
+                    && client.call(RestoresRequest::default()).await.is_ok()
+                    && let Ok(outbox) = client.call(OutboxRequest::default()).await
+                {
+                    // The wait is limited, because an unrelated account may have an undeliverable message. The code
+                    // that copies an account checks that account's messages itself.
+                    let is_quiet = outbox.lanes.is_empty() && outbox.cursor.is_empty();
+                    if is_quiet || answered.get_or_insert_with(Instant::now).elapsed() > DELIVERY_WITHIN {
+                        return Ok(client.clone());
+                    }
                 }
             }
             let has_ended = self.node.as_mut().is_some_and(|node| !matches!(node.try_wait(), Ok(None)));
-            if has_ended || began.elapsed() > START_WITHIN {
+            if has_ended || Instant::now() > give_up {
                 let log = fs::read_to_string(self.path(LOG)).unwrap_or_default();
                 let why = log.lines().last().unwrap_or("it has logged nothing");
                 return Err(Failure::Run(format!("the scratch node did not start: {why}")));
@@ -129,9 +134,6 @@ impl Scratch {
         for (name, _) in std::env::vars_os().filter(|(name, _)| configures_node(&name.to_string_lossy())) {
             command.env_remove(name);
         }
-        if self.format < Formats::KNOWN.newest {
-            command.env(formats::PLAYED, format!("{}-{}", Formats::KNOWN.oldest.0, self.format.0));
-        }
         // The node stops when its stdin closes, which also happens if this process is killed.
         command.env("RUST_LOG", "warn").stdin(Stdio::piped()).stdout(Stdio::null());
         command.stderr(File::create(self.path(LOG))?).process_group(0);
@@ -151,6 +153,15 @@ impl Drop for Scratch {
             output::remark(&format!("warning: delete {}, which holds a copy of all data: {why}", self.dir.display()));
         }
         self.cleaner.iter_mut().for_each(end);
+    }
+}
+
+/// Returns whether a node's status shows a migration, and fails if that has met an error.
+fn is_migrating(status: &Value) -> Result<bool, Failure> {
+    let migration = &status["migration"];
+    match migration["error"].as_str() {
+        None | Some("") => Ok(!migration.is_null()),
+        Some(why) => Err(Failure::Run(format!("the data of format {} cannot be migrated: {why}", migration["from"]))),
     }
 }
 
@@ -195,6 +206,15 @@ pub async fn until_signal<T>(work: impl Future<Output = Result<T, Failure>>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_migration_is_awaited_until_it_ends_or_fails() {
+        let status = |error: Value| json!({"migration": {"from": 7, "step": "schemas", "done": 3, "error": error}});
+        assert!(matches!(is_migrating(&json!({"migration": null})), Ok(false)));
+        assert!(matches!(is_migrating(&status(Value::Null)), Ok(true)));
+        let Err(Failure::Run(why)) = is_migrating(&status("the disk is full".into())) else { panic!("no failure") };
+        assert_eq!(why, "the data of format 7 cannot be migrated: the disk is full");
+    }
 
     #[test]
     fn a_scratch_directory_is_private_and_only_abandoned_ones_are_removed() {

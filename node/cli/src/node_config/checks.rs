@@ -1,6 +1,6 @@
 //! Detects configuration mistakes that would make a new node create a separate cluster or wait forever.
 //!
-//! A node that is already a cluster member starts despite these mistakes, as it did in earlier releases.
+//! A node that is already a cluster member starts despite these mistakes, so that they cannot keep it down.
 
 use crate::args::Start;
 use crate::connect::ConnectArgs;

@@ -159,16 +159,8 @@ async fn usage(client: &Client, account: String, days: i64, format: Format) -> R
 }
 
 async fn audit(client: &Client, cursor: String, format: Format) -> Result<(), Failure> {
-    let told = match ask(client, &AuditV2Request::default().cursor(cursor.clone())).await {
-        Ok(told) => told,
-        // A cluster that still has older nodes supports only the original version of the request, which returns no
-        // addresses.
-        Err(_) => {
-            let AuditResponse { entries, cursor } = ask(client, &AuditRequest { limit: 0, cursor }).await?;
-            AuditV2Response::default().entries(entries.into_iter().map(AuditEntryV2::from).collect()).cursor(cursor)
-        }
-    };
-    let row = |of: &AuditEntryV2| {
+    let told = ask(client, &AuditRequest { cursor, ..Default::default() }).await?;
+    let row = |of: &AuditEntry| {
         vec![moment(of.at), of.by.clone(), super::or_dash(&of.address), of.action.clone(), output::one_line(&of.detail)]
     };
     show(format, &told, |told| table(&["at", "by", "address", "action", "detail"], told.entries.iter().map(row)))?;

@@ -10,7 +10,6 @@ use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest, Loss
 use client::{Client, Error};
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
-use wire::error::reasons;
 
 const POLL_EVERY: Duration = Duration::from_millis(500);
 /// How many polls in a row may fail while the cluster is unavailable.
@@ -21,7 +20,7 @@ pub struct LossesArgs {
     /// Permanently remove the listed losses from the list; first correct those that were not repaired
     #[arg(long)]
     pub acknowledge: bool,
-    /// Repeat the audit first, for example after a loss under an older release
+    /// Repeat the audit first
     #[arg(long)]
     pub again: bool,
 }
@@ -48,11 +47,7 @@ pub async fn losses(target: &ConnectArgs, asked: &LossesArgs, format: Format) ->
 
 /// Prints the losses at the end of `commons remove --force`. Structured output stays the list of removed nodes.
 pub(super) async fn after_removal(client: &Client, format: Format) -> Result<(), Failure> {
-    let list = match after_audit(client, LossesRequest::default()).await {
-        // Older releases do not audit losses, so they lack this endpoint.
-        Err(Failure::Call(Error::Answered(error))) if error.is(&reasons::NO_SUCH_ENDPOINT) => return Ok(()),
-        list => list?,
-    };
+    let list = after_audit(client, LossesRequest::default()).await?;
     if list.pending || !list.losses.is_empty() {
         let print = if format == Format::Table { output::line } else { output::remark };
         print(&describe(&list));
@@ -69,7 +64,7 @@ async fn after_audit(client: &Client, request: LossesRequest) -> Result<LossesRe
     let mut list = loop {
         ticker.tick().await;
         match client.call(request.clone()).await {
-            Ok(page) if page.pending && !page.needs_upgrade => failures = 0,
+            Ok(page) if page.pending => failures = 0,
             Err(Error::Answered(error)) if matches!(error.code, 503 | 504) && failures < FAILURES_MAX => failures += 1,
             page => break page?,
         }
@@ -83,9 +78,6 @@ async fn after_audit(client: &Client, request: LossesRequest) -> Result<LossesRe
 }
 
 fn describe(list: &LossesResponse) -> String {
-    if list.needs_upgrade {
-        return "transfers and messages will be audited once every node has been upgraded".into();
-    }
     if list.losses.is_empty() {
         return "no losses found".into();
     }

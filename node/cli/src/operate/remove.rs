@@ -12,7 +12,6 @@ use node_server::admin::api::{DutyResponse, GroupsRequest, RemoveRequest};
 use node_server::admin::force_remove::{ForceRemoveRequest, ForceRemoveResponse, RebuiltGroup};
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
-use wire::error::reasons;
 
 const POLL_EVERY: Duration = Duration::from_millis(500);
 /// How long a forced removal is repeated while the cluster cannot finish it.
@@ -74,11 +73,7 @@ pub async fn remove(target: &ConnectArgs, asked: &RemoveArgs, format: Format) ->
 }
 
 async fn plan(client: &Client, asked: &RemoveArgs) -> Result<ForceRemoveResponse, Failure> {
-    match ask(client, &ForceRemoveRequest::default().nodes(asked.nodes.clone()).dry_run(true)).await {
-        // A node of the first release does not support forced removal.
-        Err(Failure::Call(Error::Answered(error))) if error.is(&reasons::NO_SUCH_ENDPOINT) => Ok(Default::default()),
-        planned => planned,
-    }
+    ask(client, &ForceRemoveRequest::default().nodes(asked.nodes.clone()).dry_run(true)).await
 }
 
 /// Repeats the forced removal until every group has a leader. A second removal is needed if a surviving group turns out

@@ -11,7 +11,6 @@ use node_server::replicas::api::{
     CompareReplicasRequest, RaiseReplicationRequest, ReplaceReplicasRequest, ReplicaComparison,
 };
 use std::time::Duration;
-use wire::Request;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The time limit of a call. It is long enough for the node to find out which replica does not answer.
@@ -53,14 +52,6 @@ fn group(text: &str) -> Result<u64, &'static str> {
 /// `commons replicas`.
 pub async fn replicas(target: &ConnectArgs, verb: ReplicasVerb, format: Format) -> Result<(), Failure> {
     let (client, mut results) = (target.connect().await?.with_deadline(DEADLINE), Vec::new());
-    let (needed, action) = match verb {
-        ReplicasVerb::Raise { .. } => (RaiseReplicationRequest::SINCE, "the replication factor can be raised"),
-        _ => (CompareReplicasRequest::SINCE, "replicas can be compared"),
-    };
-    // The client would repeat a call that is refused for this reason until its deadline.
-    if crate::account_data::active_format(&client).await? < needed {
-        return Err(Failure::Run(format!("{action} only once all nodes have been upgraded")));
-    }
     match verb {
         ReplicasVerb::Raise { factor } => return raise(&client, factor, format).await,
         ReplicasVerb::Compare { group: Some(group) } => results.push(compare(&client, group).await?),

@@ -8,10 +8,8 @@ use crate::exposure;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use node_server::accounts::api::{
-    CreatePublishableTokenRequest, CreateTokenRequest, CreateTokenV2Request, ListTokensV2Response, RevokeTokenRequest,
-    TokenV2, WhoamiRequest,
+    CreatePublishableTokenRequest, CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, Token, WhoamiRequest,
 };
-use serde_json::json;
 
 #[derive(clap::Args)]
 pub struct Tokens {
@@ -36,11 +34,8 @@ enum Verb {
         /// The number of days until the token expires; 0 means never
         #[arg(long, default_value_t = 0)]
         days: u16,
-        /// Refuse every request made with this token that has an unknown field
-        #[arg(long)]
-        strict: bool,
         /// Create a token for a web page; it can access only what end users may access
-        #[arg(long, conflicts_with = "strict")]
+        #[arg(long)]
         publishable: bool,
     },
     /// List the active tokens
@@ -88,19 +83,15 @@ fn warn_of_exposure(scopes: &[String]) {
 pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Result<(), Failure> {
     let (client, account) = (target.connect().await?, asked.account.unwrap_or_default());
     match asked.verb {
-        Verb::Create { scope, description, days, strict, publishable } => {
+        Verb::Create { scope, description, days, publishable } => {
             let (description, ttl) = (description.unwrap_or_default(), i64::from(days) * 86_400);
             // `package.Describe` shows only the caller's own account.
             if account.is_empty() {
                 warn_of_unknown_installations(target, &scope).await?;
             }
-            // Use the oldest version of the request where possible, because it also works during a rolling upgrade.
             let made = if publishable {
                 let request = CreatePublishableTokenRequest::default().account(account).description(description);
                 ask(&client, &request.scopes(scope).ttl(ttl)).await?
-            } else if strict {
-                let request = CreateTokenV2Request::default().account(account).description(description);
-                ask(&client, &request.scopes(scope).ttl(ttl).strict(true)).await?
             } else {
                 ask(&client, &CreateTokenRequest { account, description, scopes: scope, ttl, by: None }).await?
             };
@@ -115,10 +106,7 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
         }
         Verb::List => {
             let head = ["id", "scopes", "created", "expires", "last used", "description"];
-            // A JSON call is served by the newest version of the endpoint that the cluster supports.
-            let listed = client.call_json("account", "ListTokens", &json!({ "account": account })).await?;
-            let listed: ListTokensV2Response =
-                serde_json::from_value(listed).map_err(|why| Failure::Run(format!("cannot read the reply: {why}")))?;
+            let listed = ask(&client, &ListTokensRequest { account }).await?;
             show(format, &listed, |listed| table(&head, listed.tokens.iter().map(row)))
         }
         Verb::Revoke { id } => {
@@ -131,7 +119,7 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
     }
 }
 
-fn row(token: &TokenV2) -> Vec<String> {
+fn row(token: &Token) -> Vec<String> {
     let [expires, used] = [token.expires, token.last_used].map(|time| time.map_or("never".into(), moment));
     vec![
         token.id.clone(),

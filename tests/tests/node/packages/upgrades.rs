@@ -24,9 +24,7 @@ async fn a_field_that_records_hold_does_not_leave_a_schema_unnoticed() -> Result
     add(&host, "a-one", &[("commons.toml", &version(&["burst"], ""))], &[])?;
     let finding = "services.a-one.databases.main: records of tables.limits may hold capacity";
     let warned = host.run("push --dry-run")?.err;
-    assert!(warned.contains(finding) && !warned.contains("hold unused") && !warned.contains("--force"), "{warned}");
-    let file = std::fs::read_to_string(host.folder.join("commons.toml"))?;
-    host.write("commons.toml", format!("edition = 2027\n{file}"))?;
+    assert!(warned.contains(finding) && !warned.contains("hold unused"), "{warned}");
     assert_has(&host.refused("push")?, &[finding, "--force"]);
 
     install(&host, "a-one", &[("commons.toml", &version(&["burst"], "renamed.capacity = 'burst'"))], &[])?;

@@ -1,4 +1,4 @@
-//! `commons import --edition 2027`, which works like a restore.
+//! `commons import`, which works like a restore.
 
 use super::*;
 
@@ -20,7 +20,7 @@ async fn pay(shop: &Http) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn an_import_under_the_edition_is_paused_and_revives_nothing_even_if_it_is_interrupted() -> Result<()> {
+async fn an_import_is_paused_and_revives_nothing_even_if_it_is_interrupted() -> Result<()> {
     let site = Site::start().await?;
     let (shop, operator) = (&site.shop, site.node.caller());
     let log_in = async |id: &str| shop.call("/v1/user/Login", &json!({"username": id, "password": "U*U"})).await;
@@ -39,14 +39,14 @@ async fn an_import_under_the_edition_is_paused_and_revives_nothing_even_if_it_is
     call(shop, "user/Delete", json!({"id": "bob"})).await?;
     ensure!(pay(shop).await? == "completed");
 
-    let import = ["import", &export, "--account", "shop", "--replace", "--edition", "2027"];
+    let import = ["import", &export, "--account", "shop", "--replace"];
     let (address, token) = (site.node.listen().to_string(), site.node.token().unwrap_or_default());
     let connection = ["--node", &address, "--token", &token];
     let mut child = site.begin(import.into_iter().chain(connection).map(String::from).collect()).await?;
     child.kill()?;
     child.wait()?;
     let advice = run_cli(&site.node, &["doctor"])?;
-    ensure!(advice.out.contains("--replace --edition 2027"), "{advice:?}");
+    ensure!(advice.out.contains("--account shop --replace"), "{advice:?}");
     let report = site.run(&import)?;
     ensure!(report.contains("bob (1 in all)") && report.contains("commons resume --account shop"), "{report}");
 
@@ -69,7 +69,7 @@ async fn an_account_that_moves_back_keeps_its_newer_users() -> Result<()> {
     let export = away.node.path("export").display().to_string();
     away.run(&["export", "--account", "shop", &export])?;
 
-    let mut import = vec!["import", &export, "--account", "shop", "--replace", "--edition", "2027"];
+    let mut import = vec!["import", &export, "--account", "shop", "--replace"];
     let refused = run_cli(&home.node, &import)?;
     ensure!(refused.code == Some(1) && refused.err.contains("--export-is newer"), "{refused:?}");
     ensure!(balance(&home.shop).await? == "7");

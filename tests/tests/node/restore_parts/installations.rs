@@ -171,13 +171,12 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     alarm(&site.shop, "set").await?;
     site.back_up()?;
     assert!(site.run(&["export", export, "--account", "shop", "--suspend"])?.contains("desk-a.secret"));
-    // The command line of release 0.1.2 asks in this way, and knows nothing of installations.
-    let old = site.node.caller().call("/v1/_/Export", &json!({"account": "shop", "service": "package"})).await?;
-    assert_eq!(old.code, 400);
     site.node.caller().new_account("copy").await?;
     site.run(&["import", export, "--account", "copy", "--skip-taken"])?;
     other.node.caller().new_account("moved").await?;
-    assert!(!other.run(&["import", export, "--account", "moved"])?.contains("this copy repeats"));
+    other.run(&["import", export, "--account", "moved"])?;
+    site.run(&["resume", "--account", "copy"])?;
+    other.run(&["resume", "--account", "moved"])?;
     let restored = backups::restore(site.store.path(), &site.node.path("secret"), Setup::new(Verb::Start)?).await?;
     succeeded(backups::run_cli(&restored, &["resume"])?)?;
 
@@ -193,13 +192,6 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     let served = || async { Ok(site.public_count("desk-a-hook").await.ok()) };
     assert_eq!(wait::until("the original", TIMEOUT, served).await?, 1);
     assert_eq!(balance(&site.shop).await?, "1");
-    for name in ["desk-a", "the-ledger"] {
-        let erased = call(&other.owner("moved").await?, "package/Erase", json!({ "name": name })).await?;
-        // A busy node leaves some rows to a job, which would make this call a minute later.
-        let rest = json!({"account": format!("moved.{}", erased["id"].as_str().context("no id")?)});
-        call(&other.node.caller(), "_/Erase", rest).await?;
-    }
-    call(&other.node.caller(), "_/Export", json!({"account": "moved", "service": "package"})).await?;
     site.node.check_no_panic()
 }
 

@@ -119,19 +119,6 @@ fn number(value: &Value) -> Result<i64> {
 }
 
 #[tokio::test]
-async fn an_account_is_restored_before_the_upgrade_to_format_6() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").env("COMMONS_FORMATS", "2-5").start().await?;
-    let shop = node.caller().new_account("shop").await?;
-    let site = Site { node, shop, store: TempDir::new()?, scratch: TempDir::new()? };
-    credit(&site.shop, 70).await?;
-    site.back_up()?;
-    credit(&site.shop, 5).await?;
-    assert!(site.restore("--account shop --replace")?.contains("Not every node is upgraded"));
-    assert_eq!(balance(&site.shop).await?, "70");
-    site.node.check_no_panic()
-}
-
-#[tokio::test]
 async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed() -> Result<()> {
     let (site, receiver) = (Site::start().await?, TcpListener::bind("127.0.0.1:0").await?);
     let (shop, operator) = (&site.shop, site.node.caller());
@@ -346,25 +333,6 @@ async fn files_are_restored_with_their_metadata_and_existing_ones_only_with_repl
     put("old/kept", b"in the way", 0).await?;
     site.restore("--account local --files docs/ --as old --replace")?;
     ensure!(read("old/kept").await?.data.0 == b"old" && read("docs/kept").await?.data.0 == b"new");
-    site.node.check_no_panic()
-}
-
-#[tokio::test]
-async fn an_account_is_restored_from_a_backup_of_release_0_1_1() -> Result<()> {
-    let (site, old) = (Site::start().await?, TempDir::new()?);
-    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/released/db3261c/backup.tar.xz");
-    ensure!(Command::new("tar").args(["-xf", archive, "-C"]).arg(old.path()).status()?.success());
-    let [from, secret] = ["backup", "n0/secret"].map(|name| old.path().join(name).display().to_string());
-    // Naming the backup makes the test independent of this machine's clock.
-    let name = std::fs::read_dir(old.path().join("backup/manifests"))?.next().context("no manifest")??.file_name();
-    let origin = [&*name.to_string_lossy(), "--from", &from, "--secret-file", &secret].map(String::from);
-    let run =
-        |args: &[&str]| site.run(&args.iter().copied().chain(origin.iter().map(String::as_str)).collect::<Vec<_>>());
-    run(&["restore", "--account", "acme"])?;
-    let acme = site.node.caller().new_token("acme", &["*"]).await?;
-    ensure!(call(&acme, "db/ListTables", json!({})).await?["tables"][0].is_string());
-    let report = run(&["backup", "drill"])?;
-    ensure!(report.contains("the drill passed") && report.contains("the backup is of cluster"), "{report}");
     site.node.check_no_panic()
 }
 

@@ -436,11 +436,6 @@ async fn a_restore_that_undoes_an_import_keeps_the_users_and_sessions_that_the_i
     ensure!(!report.contains("suspended the users"), "{report}");
     call(shop, "user/ReadSession", json!({"session_id": login["session"]["id"]})).await?;
 
-    let with_user = format!("{export}-1");
-    site.run(&["export", "--account", "shop", &with_user])?;
-    let report = site.run(&["import", &with_user, "--account", "shop", "--replace"])?;
-    ensure!(report.contains("since the export will work again"), "{report}");
-
     let record = json!({"account": "shop", "point": "2026-01-01T00:00:00Z", "command": "import", "erased": true});
     call(&site.node.caller(), "_/RecordRestore", record).await?;
     let refused = run_cli(&site.node, &["export", "--account", "shop", &format!("{export}-2")])?;
@@ -471,7 +466,8 @@ async fn an_interrupted_import_leaves_its_account_suspended_until_it_is_repeated
 
     // A token of the account itself must not lock itself out.
     let own = site.node.caller().new_token("shop", &["admin"]).await?.token.context("no token")?;
-    let report = succeeded(cli::commons(import(&own).iter().map(String::as_str))?)?;
-    ensure!(report.contains("does not suspend") && balance(&site.shop).await? == "70", "{report}");
+    let refused = cli::commons(import(&own).iter().map(String::as_str))?;
+    ensure!(refused.code == Some(2) && refused.err.contains("would lock itself out"), "{refused:?}");
+    ensure!(balance(&site.shop).await? == "70");
     site.node.check_no_panic()
 }

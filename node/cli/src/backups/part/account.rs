@@ -16,17 +16,10 @@ use node_server::accounts::restores::api::{CheckNewAccountRequest, RecordRestore
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-const BEFORE_FORMAT_6: &str = "Not every node is upgraded, so ended sessions work again, deleted and suspended users \
-                               can sign in, retried calls and `once` steps can repeat, and a copy's functions and apps \
-                               list the addresses of the original.";
-
 pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let (live, lock, source) = (&restorer.live, restorer.lock, restorer.account);
     let (name, earlier) = (restorer.name(source), restorer.earlier.as_ref());
     account_data::refuse_own_account(live, name, "--account").await?;
-    if restorer.asked.suspend_revived && !lock.is_upgraded {
-        return Err(Failure::Run("--suspend-revived works only once every node is upgraded".into()));
-    }
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied) {
         return finish_copied(restorer, earlier).await;
     }
@@ -35,8 +28,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let backup = restorer.open(restorer.repeated(), Some(&|_, _| true)).await?;
     let (dir, spinner) = (backup.scratch.path("export"), Spinner::start("reading the account"));
     let manifest = account_data::export_quiet(&backup.client, source, &dir).await?;
-    manifest.check_format(account_data::active_format(live).await?)?;
-    let pass = Pass { lock, dir: &dir, manifest: &manifest, keeps: &|_, _| true, dry_run: true, paused: true };
+    let pass = Pass { lock, dir: &dir, manifest: &manifest, keeps: &|_, _| true, dry_run: true };
     pass.all().await?;
     drop(spinner);
 
@@ -65,11 +57,11 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
         writing.finish(false).await?;
         return Err(failure);
     }
-    let owner = if lock.is_upgraded { address_owner(restorer).await? } else { None };
+    let owner = address_owner(restorer).await?;
     let mut notes = Notes::load(lock).await?;
     let original = owner.as_ref().filter(|owner| owner.account != name);
     if !is_erased {
-        notes.present = match account.as_ref().filter(|_| lock.is_upgraded && original.is_none()) {
+        notes.present = match account.as_ref().filter(|_| original.is_none()) {
             Some(account) => read_present(restorer, &backup, account).await?,
             None => None,
         };
@@ -160,9 +152,7 @@ async fn write(
     } else {
         ended.warn_of_users("restore");
     }
-    if !lock.is_upgraded {
-        report.lines.push(BEFORE_FORMAT_6.into());
-    } else if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
+    if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
         report.lines.push(
             "Its later data is gone, so sessions that ended since work again, users who were deleted or suspended \
              since can sign in, and `once` steps can repeat."

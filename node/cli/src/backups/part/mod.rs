@@ -37,7 +37,7 @@ use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use wire::Rfc3339;
+use wire::{Formats, Rfc3339};
 
 #[derive(clap::Args)]
 #[group(skip)]
@@ -150,6 +150,7 @@ pub async fn restore(
     format: Format,
 ) -> Result<(), Failure> {
     let live = account_data::connect(target).await?;
+    check_format(&live).await?;
     let origin = &origin.relative_to(account_data::cluster_time(&live).await?)?;
     let name = |original: &str| asked.rename.clone().unwrap_or_else(|| original.into());
     let (target, part) = match (&asked.table, &asked.database, &asked.files) {
@@ -161,7 +162,7 @@ pub async fn restore(
     let (part, id) = (asked.recorded(&part), target_installation(&live, account, asked).await?);
     let lock = &Lock::take(&live, &target, &part).await?.inside(&id);
     let report = lock.hold(until_signal(async {
-        // This fails unless the token is an operator's and every node is upgraded.
+        // This fails unless the token is an operator's.
         let unfinished = live.call(RestoresRequest::default()).await?.unfinished;
         let earlier = unfinished.into_iter().find(|restore| restore.account == target && restore.part == part);
         let command = command_digest(origin, asked, earlier.as_ref());
@@ -179,6 +180,18 @@ pub async fn restore(
         restored
     }));
     output::show(format, &report.await?, |report| report.lines.join("\n"))
+}
+
+/// Fails if the cluster might misread the rows of the scratch node, which are in this program's newest format.
+async fn check_format(live: &Client) -> Result<(), Failure> {
+    let (active, newest) = (account_data::active_format(live).await?, Formats::KNOWN.newest);
+    if active >= newest {
+        return Ok(());
+    }
+    Err(Failure::Run(format!(
+        "this program restores data in format {}, but the cluster uses format {}: upgrade every node first",
+        newest.0, active.0
+    )))
 }
 
 /// Returns the id of the installation that receives the part, or the empty id if the account itself does.
@@ -254,8 +267,6 @@ impl Restorer<'_> {
         expiring: Option<Expiring<'_>>,
     ) -> Result<Backup, Failure> {
         let mut scratch = Scratch::create(self.asked.scratch.as_deref())?;
-        // The scratch node must not write rows that this cluster would misread.
-        scratch.format = scratch.format.min(self.lock.format);
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
         let changes = Changes { keeps: Some(self.owned_pieces().filter()), ..Changes::default() };
         let restored = fixed.as_ref().unwrap_or(self.origin).restore_with(&scratch.data(), changes).await?;
@@ -300,8 +311,7 @@ impl Restorer<'_> {
     /// Records in the cluster that the restore has begun to write. If it does not finish, `state` is printed with
     /// the advice to run the command again.
     async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing<'_>, Failure> {
-        let record = record.clone().part(self.asked.recorded(&record.part));
-        let record = if self.lock.is_upgraded { record.command(self.command.clone()) } else { record };
+        let record = record.clone().part(self.asked.recorded(&record.part)).command(self.command.clone());
         self.lock.call(record.clone()).await?;
         let mut writing = Writing { lock: self.lock, record, warning: None };
         writing.set_state(&state);
@@ -361,10 +371,8 @@ impl Writing<'_> {
         &mut self,
         change: impl FnOnce(RecordRestoreRequest) -> RecordRestoreRequest,
     ) -> Result<(), Failure> {
-        if self.lock.is_upgraded {
-            self.record = change(self.record.clone());
-            self.lock.call(self.record.clone()).await?;
-        }
+        self.record = change(self.record.clone());
+        self.lock.call(self.record.clone()).await?;
         Ok(())
     }
 

@@ -22,9 +22,6 @@ pub async fn replace(
     restored: impl Fn(Portable) -> Option<Portable>,
 ) -> Result<(), Failure> {
     let (lock, account) = (restorer.lock, restorer.lock.account.as_str());
-    if !lock.is_upgraded {
-        return Ok(());
-    }
     let (mut earlier, mut later) = (Vec::<Portable>::new(), vec![]);
     let keep_earlier = |row: Portable| {
         earlier.extend(restored(row).filter(|row| row.table == REPLIES));
@@ -113,9 +110,6 @@ async fn withdraw(
 /// Returns where the code runs that can write to the restored part: the id of an installation or the empty one of the
 /// host, the prefix with which that code names the part's `db`, and the service that keeps its journals.
 async fn writers(restorer: &Restorer<'_>, client: &Client) -> Result<Vec<(String, String, &'static str)>, Failure> {
-    if !restorer.lock.is_upgraded {
-        return Ok(vec![]);
-    }
     let target = restorer.asked.installation.as_ref();
     let from_host = target.map(|name| format!("{name}.")).unwrap_or_default();
     let mut all = GUESTS.map(|service| (String::new(), from_host.clone(), service)).to_vec();
