@@ -30,6 +30,10 @@ impl Member {
     /// Plans the eviction of the nodes in `named` without changing anything. Returns the plan and the time to wait
     /// before it may begin, or `None` if the nodes can be removed without an eviction.
     pub async fn plan_eviction(&self, named: &BTreeSet<NodeId>) -> Result<Option<(Eviction, Duration)>, EvictError> {
+        // Before format 4, nodes hold no leases, so nothing would stop a removed node from serving if it came back.
+        if self.inner.current_meta().active < Format::V4 {
+            return Ok(None);
+        }
         let (meta, surveys) = self.inner.survey_all(&BTreeSet::new()).await;
         let planned = eviction::plan(&meta, named, &surveys).map_err(EvictError::Refused)?;
         Ok(planned.map(|eviction| {

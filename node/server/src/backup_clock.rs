@@ -2,25 +2,18 @@
 
 use actors::clock::Clock;
 use actors::env::{Env, SystemEnv};
-use cluster::meta::Meta;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::watch;
-use wire::{Format, Rfc3339};
+use wire::Rfc3339;
 
-/// The cluster's time, which the audit log has too. Before format 7 it is the wall clock, because older nodes use that.
-#[derive(Clone)]
+/// The cluster's time, which the audit log has too.
+#[derive(Clone, Default)]
 pub(crate) struct BackupClock {
     /// The router's clock. The router starts after the backup agent, whose gates it needs.
     clock: Arc<OnceLock<Arc<Clock>>>,
-    meta: watch::Receiver<Arc<Meta>>,
 }
 
 impl BackupClock {
-    pub(crate) fn new(meta: watch::Receiver<Arc<Meta>>) -> BackupClock {
-        BackupClock { clock: Arc::default(), meta }
-    }
-
     pub(crate) fn connect(&self, clock: &Arc<Clock>) {
         self.clock.get_or_init(|| clock.clone());
     }
@@ -31,9 +24,7 @@ impl BackupClock {
     }
 
     pub(crate) fn now_ns(&self) -> i64 {
-        // Gate: the cluster's time in the dates of backups.
-        let clock = self.clock.get().filter(|_| self.meta.borrow().active >= Format::V7);
-        clock.map_or_else(|| SystemEnv.wall_ns(), |clock| clock.now().0)
+        self.clock.get().map_or_else(|| SystemEnv.wall_ns(), |clock| clock.now().0)
     }
 
     /// Like [`BackupClock::now_ns`], but never before a write that this node has applied. This reads from storage.

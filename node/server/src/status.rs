@@ -32,8 +32,7 @@ pub trait Status: Send + Sync + 'static {
     fn caught_up(&self) -> Result<(), String> {
         Ok(())
     }
-    /// Returns the format version that the cluster writes. It decides whether the newer versions of endpoints
-    /// (extensions) can be called.
+    /// Returns the format version that the cluster writes. It decides whether new endpoints can be called.
     fn active_format(&self) -> Format {
         Formats::KNOWN.newest
     }
@@ -188,7 +187,7 @@ impl Status for NodeStatus {
             None if !self.member.clock().serves() => {
                 Err("this node's clock has not been compared with another node's yet".into())
             }
-            None => Ok(()),
+            None => meta.upgrade_pending().map_or(Ok(()), |pending| Err(pending.detail)),
         }
     }
 }
@@ -250,10 +249,8 @@ impl NodeStatus {
         let Some(gossip) = self.gossip.get() else { return };
         let meta = self.member.meta().borrow().clone();
         gossip.set_topology_version(meta.version());
-        if meta.active >= Format::V4 {
-            let led = self.handles.iter().filter(|(_, handle)| handle.leading().is_some());
-            gossip.set_led_groups(led.map(|(group, _)| *group));
-        }
+        let led = self.handles.iter().filter(|(_, handle)| handle.leading().is_some());
+        gossip.set_led_groups(led.map(|(group, _)| *group));
     }
 
     fn group(&self, meta: &Meta, group: GroupId, leaders: &BTreeMap<GroupId, NodeId>) -> Value {
@@ -294,6 +291,7 @@ impl NodeStatus {
             (health.lost_writes() > 0)
                 .then(|| "the cluster has lost writes that are in its backups, or shares them with a clone".into()),
         );
+        lines.extend(meta.upgrade_pending().map(|pending| pending.detail));
         lines.extend(health.has_archive_gap().then(|| "the log archive has a gap".into()));
         if !lines.is_empty() {
             lines.push("commons doctor says what to do".into());

@@ -107,7 +107,9 @@ table! { |node, call, restore_steps|
     GroupsRequest => reply(groups(&look_or_survey(&node.member, &call).await?, &node.status.health().network));
     MovesRequest => reply(moves(&look(&node.member, &call).await?, &node.status.health().network));
     DoctorRequest => reply(doctor(&node, &call).await?);
-    ConfirmClockRequest[whole] => reply(ConfirmClockResponse::default().time(node.router.confirm_clock().await?));
+    ConfirmClockRequest[whole] => {
+        reply(ConfirmClockResponse::default().time(node.upgraded()?.router.confirm_clock().await?))
+    };
     PlanRequest => reply(admin::preview(&node.member, &call, decode(&call.body)?).await?);
     DrainRequest[whole] => {
         let request: DrainRequest = decode(&call.body)?;
@@ -122,9 +124,9 @@ table! { |node, call, restore_steps|
         reply(set_state(&node.member, request.node, Some(Leave), request.force).await?)
     };
     ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.status, decode(&call.body)?).await?);
-    CompareReplicasRequest => reply(node.replicas.compare(decode(&call.body)?).await?);
-    ReplaceReplicasRequest[whole] => reply(node.replicas.replace(decode(&call.body)?).await?);
-    RaiseReplicationRequest[whole] => reply(node.replicas.raise(decode(&call.body)?).await?);
+    CompareReplicasRequest => reply(node.upgraded()?.replicas.compare(decode(&call.body)?).await?);
+    ReplaceReplicasRequest[whole] => reply(node.upgraded()?.replicas.replace(decode(&call.body)?).await?);
+    RaiseReplicationRequest[whole] => reply(node.upgraded()?.replicas.raise(decode(&call.body)?).await?);
 
     SettingsRequest => reply(node.settings.list(decode(&call.body)?, &call).await?);
     SetSettingRequest[key_only] => {
@@ -229,6 +231,14 @@ pub struct SystemParts {
     pub services: Arc<[&'static str]>,
     /// The endpoints that `_.RestoreStep` may call.
     pub restore_steps: Vec<Endpoint>,
+}
+
+impl SystemParts {
+    /// Refuses an operation while an upgrade is pending, because the previous release may not read what it writes. The
+    /// router refuses its own calls.
+    fn upgraded(&self) -> Result<&SystemParts, Error> {
+        self.router.meta().upgrade_pending().map_or(Ok(self), Err)
+    }
 }
 
 /// Answers the calls of `_` and those that read the request log, and passes every other call to the router.

@@ -20,4 +20,3 @@ mod services;
 mod tables;
 mod timers;
 mod turns;
-mod versions;

@@ -2,13 +2,15 @@
 
 use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of, session};
 use crate::call_id::{CallId, Origin};
+use crate::shard::idempotency::{self, ANY_PAYLOAD, CLAIMED, IdempotencyRecord, StoredReply};
 use crate::shard::{Command, Step};
 use crate::test_service::{BumpRequest, DENIED, DenyRequest};
 use cluster::group::Settled;
+use sdk::runtime::Op;
 use std::time::Duration;
+use wire::Outcome;
 use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::{Format, Outcome};
 
 /// Runs a call that must write nothing, completes its ReadIndex round, and returns its reply.
 pub(super) fn repeat<R: wire::Request>(
@@ -149,33 +151,44 @@ fn p5_request_ids_are_scoped_to_their_account() {
     }
 }
 
+/// Returns a shard that has the record of an earlier release for `bump("e", 1)` under the id `k`.
+fn with_record(hash: u128, low: u64, result: Result<wire::Bytes, wire::Error>) -> TestShard {
+    let mut fixture = TestShard::new();
+    let (command, _answer) = fixture.command(&bump("e", 1), caller("k"));
+    let (hash, reply) = (hash.to_be_bytes(), StoredReply::Plain(result));
+    let record = IdempotencyRecord { hash, low, reply, call: None, hashed: None };
+    for op in idempotency::store("kit", idempotency::key(&command, None).unwrap(), &record, None).unwrap() {
+        let Op::Put { key, value } = op else { panic!("storing a record deletes nothing") };
+        fixture.rows.0.insert(key, value);
+    }
+    fixture
+}
+
 #[test]
-fn p5_a_retry_matches_a_record_of_either_format() {
-    for (first, then) in [(Format::V3, Format::V4), (Format::V4, Format::V3), (Format::V4, Format::V4)] {
-        let mut fixture = TestShard::new();
-        fixture.shard.set_format(first);
-        fixture.call(&bump("e", 1), session(1, 1)).unwrap();
-        fixture.shard.set_format(then);
-        assert_eq!(repeat(&mut fixture, &bump("e", 1), session(1, 1)).unwrap().count, 1);
-        for other in [bump("e", 2), bump("f", 1)] {
-            assert!(repeat(&mut fixture, &other, session(1, 1)).unwrap_err().is(&reasons::ID_REUSED));
-        }
+fn p5_a_retry_whose_record_has_the_hash_of_an_earlier_format_does_not_run_again() {
+    let mut fixture = with_record(0x5875f9a7_966601e9_025166ae_419742b6, 0, Ok(wire::Bytes::default()));
+    let error = repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap_err();
+    assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Ran, "{error}");
+}
+
+#[test]
+fn p5_a_stored_claim_refuses_every_retry_and_is_never_its_reply() {
+    for flags in [0, ANY_PAYLOAD] {
+        let mut fixture = with_record(1, flags, Err(CLAIMED.because("")));
+        let error = repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap_err();
+        assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error}");
     }
 }
 
 /// Hashes are stored, so they must never change.
 #[test]
-fn the_hash_of_a_call_is_fixed_for_each_format() {
+fn the_hash_of_a_call_is_fixed() {
     let fixture = TestShard::new();
     let (mut command, _answer) = fixture.command(&bump("e", 1), caller("k"));
     command.body = "body".into();
-    let hashes = |command: &Command| {
-        [Format::V3, Format::V4].map(|format| u128::from_be_bytes(fixture.shard.hash(command, "e", format, None)))
-    };
-    assert_eq!(hashes(&command), [0x5875f9a7_966601e9_025166ae_419742b6, 0xce2dc8e3_5726a25a_c136a852_4e76c5ad]);
+    assert_eq!(u128::from_be_bytes(fixture.shard.hash(&command, "e", None)), 0xce2dc8e3_5726a25a_c136a852_4e76c5ad);
     command.endpoint.sensitive = true;
-    let [old, new] = hashes(&command);
-    assert_eq!(old, new, "a sensitive payload keeps its HMAC");
+    assert_eq!(u128::from_be_bytes(fixture.shard.hash(&command, "e", None)), 0x8a8b709e_382b3792_cdcd207a_2edcf727);
 }
 
 #[test]

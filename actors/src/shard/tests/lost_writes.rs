@@ -6,9 +6,9 @@ use super::messaging::{World, fill, group_of};
 use crate::shard::{ABANDON_SAGA, Channels, RESULT_LOST, SAGA, parse_saga_key};
 use crate::test_service::{GiveRequest, PassRequest};
 use bytes::Bytes;
+use wire::Outcome;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
-use wire::{Format, Outcome};
 
 const SENDER: &str = "a";
 
@@ -16,9 +16,8 @@ fn receiver() -> &'static str {
     ["b", "c", "d", "e"].into_iter().find(|name| group_of(name) != group_of(SENDER)).unwrap()
 }
 
-fn world(format: Format) -> World {
+fn world() -> World {
     let mut world = World::new(0);
-    world.shards.iter_mut().for_each(|fixture| fixture.shard.set_format(format));
     fill(&mut world);
     world
 }
@@ -36,8 +35,8 @@ fn send(world: &mut World, messages: usize) {
 
 /// Sends six messages, and then rolls the sender's and the receiver's group back to their state after `sender` and
 /// `receiver_kept` messages. `None` leaves that group as it is.
-fn rolled_back(format: Format, sender: Option<usize>, receiver_kept: Option<usize>) -> World {
-    let mut world = world(format);
+fn rolled_back(sender: Option<usize>, receiver_kept: Option<usize>) -> World {
+    let mut world = world();
     let mut kept = vec![];
     for sent in 0..=6 {
         send(&mut world, usize::from(sent > 0));
@@ -72,7 +71,7 @@ fn a_gap_is_found_before_and_after_its_channel_is_used_again() {
         (Some(6), Some(6), vec![]),
     ];
     for (sender, receiver, expected) in cases {
-        let mut world = rolled_back(Format::V5, sender, receiver);
+        let mut world = rolled_back(sender, receiver);
         assert_eq!(gaps(&world), expected, "{sender:?} {receiver:?}, idle");
         let before = world.count(self::receiver());
         send(&mut world, 2);
@@ -81,15 +80,8 @@ fn a_gap_is_found_before_and_after_its_channel_is_used_again() {
 }
 
 #[test]
-fn no_skip_rows_are_written_in_format_4() {
-    let mut world = rolled_back(Format::V4, Some(5), Some(2));
-    send(&mut world, 1);
-    assert!(world.shards.iter().flat_map(|fixture| fixture.rows.0.keys()).all(|key| key[0] <= 11));
-}
-
-#[test]
 fn an_abandoned_saga_answers_its_caller_and_every_retry() {
-    let mut world = world(Format::V5);
+    let mut world = world();
     let fixture = &mut world.shards[group_of(SENDER)];
     let request = GiveRequest { entity: SENDER.into(), to: receiver().into(), by: 1, then: String::new() };
     let (proposed, held) = fixture.propose(&request, caller("gift"));

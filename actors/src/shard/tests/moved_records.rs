@@ -1,4 +1,4 @@
-//! Seeded tests of idempotency records across upgrades, expiry, and moves to other accounts and clusters (P5, P12).
+//! Seeded tests of idempotency records across expiry, and moves to other accounts and clusters (P5, P12).
 
 use super::fixture::{HOUR, Proposed, TestShard, caller, reply_of};
 use crate::call_id::routing_entity;
@@ -11,7 +11,6 @@ use sdk::runtime::seal::Seal;
 use sdk::runtime::{Op, keys};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use wire::Format;
 use wire::ids::GroupId;
 
 /// An account in a cluster.
@@ -22,10 +21,9 @@ struct Site {
 }
 
 impl Site {
-    fn new(random: &mut StdRng, format: Format) -> Site {
+    fn new(random: &mut StdRng) -> Site {
         let (mut fixture, key) = (TestShard::new(), random.random());
         fixture.shard = Shard::new(Arc::new(test_service::service()), GroupId(1), 4, key, "".into());
-        fixture.shard.set_format(format);
         fixture.open();
         Site { fixture, account: format!("account-{}", random.random::<u8>()), key }
     }
@@ -76,20 +74,18 @@ impl Site {
 fn p12_a_request_id_is_replayed_wherever_it_moves_and_creates_a_new_entity_once_it_has_expired() {
     for seed in 0..50 {
         let random = &mut StdRng::seed_from_u64(seed);
-        let (mut site, upgrade_at) = (Site::new(random, Format::V5), random.random_range(0..40));
+        let mut site = Site::new(random);
         let (mut hour, mut first_replies, mut entities) = (0, BTreeMap::<_, (u32, Made)>::new(), BTreeSet::new());
-        for step in 0..80 {
-            let is_upgraded = step >= upgrade_at;
-            site.fixture.shard.set_format(if is_upgraded { Format::V6 } else { Format::V5 });
+        for _ in 0..80 {
             let hours: u32 = random.random_range(0..6);
             site.fixture.passes(HOUR * hours);
             hour += hours;
-            if is_upgraded && random.random_bool(0.2) {
-                let mut next = Site::new(random, Format::V6);
+            if random.random_bool(0.2) {
+                let mut next = Site::new(random);
                 site.move_records(&mut next);
                 site = next;
             }
-            let (id, is_sensitive) = (random.random_range(0..3_u8), is_upgraded && random.random());
+            let (id, is_sensitive) = (random.random_range(0..3_u8), random.random());
             let (made, has_run) = site.call(&id.to_string(), is_sensitive, random);
             match first_replies.get(&(id, is_sensitive)).filter(|(at, _)| hour < at + 24) {
                 Some((_, first)) => assert_eq!((&made, has_run), (first, false), "seed {seed}"),
@@ -102,16 +98,5 @@ fn p12_a_request_id_is_replayed_wherever_it_moves_and_creates_a_new_entity_once_
                 }
             }
         }
-    }
-}
-
-#[test]
-fn p5_a_sensitive_call_is_replayed_across_the_change_of_its_hash_key() {
-    let random = &mut StdRng::seed_from_u64(0);
-    for (first, then) in [(Format::V5, Format::V6), (Format::V6, Format::V5)] {
-        let mut site = Site::new(random, first);
-        let (made, _) = site.call("k", true, random);
-        site.fixture.shard.set_format(then);
-        assert_eq!(site.call("k", true, random), (made, false));
     }
 }

@@ -10,14 +10,7 @@ use cluster::group::Settled;
 use sdk::retain::{RetainRequest, unless_refused};
 use std::sync::Arc;
 use std::time::Duration;
-use wire::Format;
 use wire::rpc::RequestId;
-
-fn shard() -> TestShard {
-    let mut fixture = TestShard::new();
-    fixture.shard.set_format(Format::V7);
-    fixture
-}
 
 /// Runs a command to its end, and returns whether it has written anything.
 fn writes(fixture: &mut TestShard, command: Command) -> bool {
@@ -61,7 +54,7 @@ fn extend(fixture: &mut TestShard, request: &RetainRequest) -> usize {
 
 #[test]
 fn p5_an_extended_request_id_lasts_until_the_latest_time_that_was_asked_for() {
-    let mut fixture = shard();
+    let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller("work:credit")).unwrap();
     let rows = fixture.rows.0.len();
     assert_eq!([100, 100, 50].map(|hours| retain(&mut fixture, hours * HOUR)), [1, 0, 0]);
@@ -74,7 +67,7 @@ fn p5_an_extended_request_id_lasts_until_the_latest_time_that_was_asked_for() {
 
 #[test]
 fn an_extension_reaches_the_installations_of_an_account_but_no_other_account_or_id() {
-    let mut fixture = shard();
+    let mut fixture = TestShard::new();
     let calls = [("alice", "work"), ("alice.7", "work 0"), ("alice", "other"), ("alice2", "work"), ("bob.7", "work")];
     let bump_all = |fixture: &mut TestShard| {
         calls.map(|(account, id)| {
@@ -91,14 +84,14 @@ fn an_extension_reaches_the_installations_of_an_account_but_no_other_account_or_
 
 #[test]
 fn a_reply_whose_command_has_shortened_its_retention_is_not_extended() {
-    let mut fixture = shard();
+    let mut fixture = TestShard::new();
     fixture.call(&WhisperRequest { entity: "e".into(), ttl_ms: 60_000 }, caller("work")).unwrap();
     assert_eq!(retain(&mut fixture, 100 * HOUR), 0);
 }
 
 #[test]
 fn a_refusal_under_a_marked_prefix_expires_unless_its_handler_went_on_to_write() {
-    let mut fixture = shard();
+    let mut fixture = TestShard::new();
     let take = TakeRequest { entity: "shut".into(), by: 1, then: String::new() };
     let take_all = |fixture: &mut TestShard| {
         ["kept", "work:handler 0", "work:handler 2", "work:debit"].map(|id| {

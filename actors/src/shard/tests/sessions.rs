@@ -7,14 +7,7 @@ use cluster::group::Settled;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use std::collections::BTreeMap;
-use wire::Format;
 use wire::error::reasons;
-
-fn shard(format: Format) -> TestShard {
-    let mut fixture = TestShard::new();
-    fixture.shard.set_format(format);
-    fixture
-}
 
 fn sweep(fixture: &mut TestShard) {
     if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap() {
@@ -34,20 +27,16 @@ fn operations(fixture: &mut TestShard, calls: std::ops::Range<u64>) -> usize {
 }
 
 #[test]
-fn a_write_takes_two_row_operations_since_format_5_and_three_before() {
-    for (format, each) in [(Format::V4, 3), (Format::V5, 2)] {
-        let mut fixture = shard(format);
-        operations(&mut fixture, 8..16);
-        assert_eq!(operations(&mut fixture, 16..96), 80 * each);
-        assert_eq!(fixture.rows.0.len(), 1 + 8);
-        // An earlier release reads only rows of version 1.
-        assert_eq!(fixture.rows.0.values().all(|row| row[1] == 1), format == Format::V4);
-    }
+fn a_write_takes_two_row_operations() {
+    let mut fixture = TestShard::new();
+    operations(&mut fixture, 8..16);
+    assert_eq!(operations(&mut fixture, 16..96), 80 * 2);
+    assert_eq!(fixture.rows.0.len(), 1 + 8);
 }
 
 #[test]
 fn the_next_sweep_deletes_acknowledged_records_that_no_call_has_overwritten() {
-    let mut fixture = shard(Format::V5);
+    let mut fixture = TestShard::new();
     operations(&mut fixture, 8..17);
     assert_eq!(fixture.rows.0.len(), 1 + 8);
     sweep(&mut fixture);
@@ -57,7 +46,7 @@ fn the_next_sweep_deletes_acknowledged_records_that_no_call_has_overwritten() {
 
 #[test]
 fn a_record_from_before_the_shard_reopened_is_never_overwritten() {
-    let mut fixture = shard(Format::V5);
+    let mut fixture = TestShard::new();
     operations(&mut fixture, 8..24);
     let before = fixture.rows.0.clone();
     fixture.open();
@@ -69,7 +58,7 @@ fn a_record_from_before_the_shard_reopened_is_never_overwritten() {
 #[test]
 fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
     for seed in 0..30 {
-        let (mut fixture, mut random) = (shard(Format::V5), SmallRng::seed_from_u64(seed));
+        let (mut fixture, mut random) = (TestShard::new(), SmallRng::seed_from_u64(seed));
         let (mut counts, mut low, mut told) = (BTreeMap::new(), 1, 1);
         for _ in 0..150 {
             low += random.random_range(0..4) / 3 * random.random_range(0..5);
@@ -91,10 +80,7 @@ fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
                 told = told.max(said);
             }
             match random.random_range(0..20) {
-                0 => {
-                    fixture.open();
-                    fixture.shard.set_format(if random.random_ratio(1, 3) { Format::V4 } else { Format::V5 });
-                }
+                0 => drop(fixture.open()),
                 1 => sweep(&mut fixture),
                 _ => {}
             }
@@ -106,10 +92,8 @@ fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
 }
 
 #[test]
-fn since_format_6_a_shard_with_too_many_sessions_is_recognised_without_the_errors_text() {
-    use crate::shard::{is_sessions_full, sessions_full};
-    let reworded = |format| wire::Error { detail: "other words".into(), ..sessions_full(format) };
-    assert!(is_sessions_full(&reworded(wire::Format::V6)) && !is_sessions_full(&reworded(wire::Format::V5)));
-    let released = reasons::OVERLOADED.refuse("too many clients").retry_after_ms(1000);
-    assert!(is_sessions_full(&released) && sessions_full(wire::Format::V5) == released);
+fn a_shard_with_too_many_sessions_is_recognised_without_the_errors_text() {
+    use crate::shard::sessions::{is_sessions_full, sessions_full};
+    assert!(is_sessions_full(&wire::Error { detail: "other words".into(), ..sessions_full() }));
+    assert!(!is_sessions_full(&reasons::OVERLOADED.refuse(sessions_full().detail)));
 }

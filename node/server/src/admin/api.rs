@@ -12,7 +12,7 @@ actors::system_endpoints! {
     "Undrain": UndrainRequest => DutyResponse;
     "Remove": RemoveRequest => DutyResponse;
     "Doctor": DoctorRequest => DoctorResponse;
-    "ConfirmClock": ConfirmClockRequest => ConfirmClockResponse { const SINCE: wire::Format = wire::Format::V7; };
+    "ConfirmClock": ConfirmClockRequest => ConfirmClockResponse;
 }
 
 wire::api_types! {

@@ -27,7 +27,7 @@ pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Optio
     findings.extend([without_leader(seen, &unreachable), dead(seen, network), excluded(seen)].concat());
     findings.extend(health.symptoms().into_iter().map(error));
     findings.extend([no_spare_voter(seen, health), stuck(seen, network)].concat());
-    findings.extend([mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat());
+    findings.extend([upgrade(seen), rotating(seen), idle(seen), unserved(seen, services)].concat());
     findings.extend(parked.and_then(dead_letters));
     findings.extend(health.work().problems().into_iter().map(|(what, mend)| finding(WARNING, what, mend)));
     findings.extend(health.work().closed_tables().map(|(what, mend)| finding(ERROR, what, mend)));
@@ -170,6 +170,15 @@ fn stuck(seen: &Overview, network: &NetworkHealth) -> Vec<Finding> {
         .into_iter()
         .map(|waits| finding(WARNING, format!("replica moves wait for {waits}"), "`commons moves` shows the details"));
     found.collect()
+}
+
+fn upgrade(seen: &Overview) -> Vec<Finding> {
+    let Some(pending) = seen.meta.upgrade_pending() else { return [mixed(seen), old_formats(seen)].concat() };
+    let remedy = match seen.meta.migration {
+        Some(_) => "keep the nodes running; the services start when the migration has ended",
+        None => "start every node with the new binary; until all have started, all can go back to the previous one",
+    };
+    vec![finding(ERROR, format!("no service runs, because {}", pending.detail), remedy)]
 }
 
 fn mixed(seen: &Overview) -> Vec<Finding> {

@@ -8,7 +8,7 @@ use cluster::meta::eviction::{Eviction, names};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::NodeId;
-use wire::{Error, Format, Outcome, api_types};
+use wire::{Error, Outcome, api_types};
 
 actors::system_endpoints! {
     "ForceRemove": ForceRemoveRequest => ForceRemoveResponse;
@@ -63,10 +63,6 @@ pub(crate) async fn force_remove(
     if let Some(unknown) = named.iter().find(|node| meta.node(**node).is_none() && !meta.removed.contains(node)) {
         let known = names(meta.nodes.iter().map(|row| &row.node), ", ");
         return Err(REFUSED.refuse(format!("{unknown} is not a node of this cluster; its nodes are {known}")));
-    }
-    // Before format 4, nodes hold no leases, so nothing would stop a removed node from serving if it came back.
-    if meta.active < Format::V4 {
-        return Ok(ForceRemoveResponse::default());
     }
     let planned = member.plan_eviction(&named).await;
     // The plan takes every node that does not answer for lost, and so does the advice in its errors.

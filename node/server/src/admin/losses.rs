@@ -18,6 +18,8 @@ const SHOWN_MAX: usize = 20;
 pub(super) async fn findings(router: &dyn Dispatch, call: &Call) -> Vec<Finding> {
     match first_page(router, call).await {
         Ok(page) => describe(&page),
+        // The upgrade has a finding of its own, and the audit starts after it.
+        Err(error) if error.is(&reasons::UPGRADE_PENDING) => vec![],
         Err(error) => {
             let what = format!("the list of lost transfers and messages cannot be read: {}", error.detail);
             vec![finding("warning", what, "run commons losses once every group has a leader")]
@@ -50,10 +52,7 @@ fn describe(page: &LossesResponse) -> Vec<Finding> {
         findings.push(finding("warning", what, "commons losses lists them, and --acknowledge clears the list"));
     }
     if page.pending {
-        let remedy = match page.needs_upgrade {
-            true => "finish the upgrade of all nodes; the audit then starts by itself",
-            false => "commons losses waits for the audit; if it does not end, see commons logs and commons outbox",
-        };
+        let remedy = "commons losses waits for the audit; if it does not end, see commons logs and commons outbox";
         findings.push(finding("warning", "groups may have lost writes, and their audit is pending".into(), remedy));
     }
     findings

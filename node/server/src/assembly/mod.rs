@@ -237,7 +237,7 @@ impl Opened {
         }
         let NodeParts { node, cluster, token, keyring, incarnation, outbound, public_url, .. } = node_parts;
         let identity = backups::Identity { node, cluster, token, keyring, data_key: key };
-        let backup_clock = BackupClock::new(member.meta());
+        let backup_clock = BackupClock::default();
         let (agent, groups) = backups::agent(identity, seats(&running), &member, &network, backup_clock.clone());
         let _ = incoming.backup.set(agent.clone());
         let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();

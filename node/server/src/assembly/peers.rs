@@ -1,8 +1,8 @@
 //! Connects this node to its peers. Forwarded calls, consensus messages, snapshots and requests to the meta group all
 //! share one network.
 
+use crate::bootstrap::formation;
 use crate::bootstrap::refused_jump::JumpFile;
-use crate::bootstrap::{formation, formats};
 use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
@@ -179,8 +179,8 @@ impl Peers for PeerClient {
     }
 
     fn may_have_unrecorded_lag(&self) -> bool {
-        // Gate: the grace of an upgrade.
-        self.last_format < formats::known().newest.min(Format::V7)
+        // tidy: format because earlier formats stored no lag
+        self.last_format < Format::V7
     }
 
     fn disk_full(&self, group: GroupId) -> Option<Error> {

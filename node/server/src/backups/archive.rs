@@ -105,6 +105,7 @@ impl Archive {
     pub(super) fn target(&self) -> Option<(String, Duration)> {
         let every = self.settings.duration(&ARCHIVE_EVERY).ok().filter(|every| !every.is_zero())?;
         let location = self.location()?;
+        // tidy: format because backups go on while an upgrade is pending, and earlier formats have no archive
         (self.meta.borrow().active >= Format::V5).then_some((location, every))
     }
 

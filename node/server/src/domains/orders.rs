@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{AbortHandle, JoinSet};
-use wire::{Bytes, Error, Format, Rfc3339 as Time};
+use wire::{Bytes, Error, Rfc3339 as Time};
 
 const TICK: Duration = Duration::from_secs(1);
 const SWEEP_EVERY: Duration = Duration::from_secs(20);
@@ -25,7 +25,7 @@ const ERROR_CHARS_MAX: usize = 500;
 /// cluster's domains, so it does neither until it is resumed.
 fn is_in_charge(node: &Node) -> bool {
     let meta = node.meta.borrow().clone();
-    meta.active >= Format::V5 && !meta.backups.paused && node.meta_group.leading().is_some()
+    meta.is_migrated() && !meta.backups.paused && node.meta_group.leading().is_some()
 }
 
 /// Runs a loop that starts an attempt for each certificate that is due.
@@ -84,8 +84,7 @@ async fn attempt(node: &Node, begin: BeginAttemptRequest) -> Result<(), Error> {
             // The text may quote the reply of a server that we do not trust.
             let error: String = failure.why.chars().filter(|c| !c.is_control()).take(ERROR_CHARS_MAX).collect();
             tracing::warn!(name, error, "a certificate order failed");
-            let wait_s = if node.meta.borrow().active >= Format::V6 { failure.retry_after.as_secs() } else { 0 };
-            end.error(error).keeps_order(!failure.is_final).retry_after_s(wait_s)
+            end.error(error).keeps_order(!failure.is_final).retry_after_s(failure.retry_after.as_secs())
         }
     };
     ask(&*node.router, &end, deadline()).await.map(drop)

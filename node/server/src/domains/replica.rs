@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::sign::CertifiedKey;
-use wire::{Error, Format};
+use wire::Error;
 
 /// The interval between reads of the domains and certificates. `FIRST_READ_EVERY` applies until a read has succeeded.
 const READ_EVERY: Duration = Duration::from_secs(1);
@@ -30,15 +30,13 @@ pub async fn run(domains: Arc<Domains>, node: Arc<Node>, directory: Arc<Director
     let (settings, mut replica, mut published) =
         (node.resources.get_or_default::<Settings>(), Replica::default(), None);
     loop {
-        let (mut is_read, is_supported) = (true, node.meta.borrow().active >= Format::V5);
-        if is_supported {
-            // Domains and certificates are stored in different Raft groups. They are read independently, so that one
-            // stays current while the other's group has no leader.
-            let read = [replica.read_domains(&directory).await, replica.read_certificates(&node, &settings).await];
-            for error in read.into_iter().filter_map(Result::err) {
-                tracing::debug!(%error, "cannot read the cluster's domains or certificates");
-                is_read = false;
-            }
+        let mut is_read = true;
+        // Domains and certificates are stored in different Raft groups. They are read independently, so that one
+        // stays current while the other's group has no leader.
+        let read = [replica.read_domains(&directory).await, replica.read_certificates(&node, &settings).await];
+        for error in read.into_iter().filter_map(Result::err) {
+            tracing::debug!(%error, "cannot read the cluster's domains or certificates");
+            is_read = false;
         }
         let values = [&site::TLS_DOMAINS, &site::DOMAIN, &ACME_URL].map(|setting| settings.get(setting).ok());
         let current = Some((replica.domains.revision.clone(), replica.revision, values));

@@ -1,7 +1,7 @@
 //! Finds the voters that are not caught up, by the definition of [`CAUGHT_UP_WITHIN`].
 //!
 //! A leader judges its followers at all times. A node that has just started also tests its own voters, because it must
-//! not pass for healthy before the leaders have noticed, and because leaders of an older release report nothing.
+//! not pass for healthy before the leaders have noticed.
 
 use cluster::consensus::{CAUGHT_UP_WITHIN, GroupView};
 use cluster::group::Group;

@@ -11,7 +11,7 @@ use wire::ids::NodeId;
 const SHORTAGE_REMEDY: &str = "enlarge that disk, free space on it, or add a node. An outdated copy is deleted to make \
                                room only while at least two others exist and all of them are healthy";
 
-/// What a node has measured about its disk. Releases before 0.1.4 neither send nor read it.
+/// What a node has measured about its disk.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DiskReport {

@@ -23,7 +23,7 @@ pub const LINK_REMEDY: &str =
 /// A node may be unready for this long while it starts or leaders are elected.
 const UNREADY_SECONDS_MAX: u64 = 10;
 
-/// What one node has measured. It is sent as JSON, from format 6 on.
+/// What one node has measured. It is sent as JSON.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Report {

@@ -5,13 +5,19 @@ use sdk::survey::{Measure, Tally};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// Before format 7, a trigger stores its position after each batch of events, which may take ten minutes.
+/// The doctor reports a trigger that is further behind. A single event may take minutes.
 const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 /// The doctor names so many used-up allowances, and counts the others.
 const ALLOWANCES_NAMED_MAX: usize = 20;
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 9] = [
+const FAILURES: [(Measure, &str, &str); 10] = [
+    (
+        Measure::StoppedRuns,
+        "runs of workflows that an upgrade has stopped",
+        "in that account, commons workflow list --status failed shows why; deploy code that fits their history and run \
+         commons workflow retry, or cancel them",
+    ),
     (
         Measure::FailedRuns,
         "failed runs of workflows",

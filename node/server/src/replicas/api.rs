@@ -1,11 +1,11 @@
 //! The operator's endpoints for comparing, replacing and adding replicas.
 
-use wire::{Format, api_types};
+use wire::api_types;
 
 actors::system_endpoints! {
-    "CompareReplicas": CompareReplicasRequest => ReplicaComparison { const SINCE: Format = Format::V6; };
-    "ReplaceReplicas": ReplaceReplicasRequest => ReplaceReplicasResponse { const SINCE: Format = Format::V6; };
-    "RaiseReplication": RaiseReplicationRequest => RaiseReplicationResponse { const SINCE: Format = Format::V7; };
+    "CompareReplicas": CompareReplicasRequest => ReplicaComparison;
+    "ReplaceReplicas": ReplaceReplicasRequest => ReplaceReplicasResponse;
+    "RaiseReplication": RaiseReplicationRequest => RaiseReplicationResponse;
 }
 
 api_types! {

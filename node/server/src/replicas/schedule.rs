@@ -5,7 +5,6 @@ use actors::env::{Env, SystemEnv};
 use cluster::group::Group;
 use cluster::runtime::GroupHandle;
 use std::time::Duration;
-use wire::Format;
 use wire::ids::GroupId;
 
 const MIB_PER_SECOND: u32 = 8;
@@ -29,7 +28,7 @@ impl Comparer {
             // tidy: sleep because comparisons are spread evenly over the interval
             tokio::time::sleep(Duration::from_nanos(turn_ns - now_ns % turn_ns)).await;
             let meta = self.meta();
-            let is_due = meta_group.leading().is_some() && meta.active >= Format::V6 && meta.is_replicated();
+            let is_due = meta_group.leading().is_some() && meta.is_migrated() && meta.is_replicated();
             previous = is_due.then(|| (previous.unwrap_or(now_ns / turn_ns) + 1) % u64::from(groups));
             let Some(group) = previous.map(GroupId) else { continue };
             for attempt in 1..=ATTEMPTS {

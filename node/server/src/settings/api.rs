@@ -1,12 +1,12 @@
 //! The operator's endpoints for cluster settings, with their request and response types.
 
-use wire::{Format, Reason, Rfc3339 as Time};
+use wire::{Reason, Rfc3339 as Time};
 
 actors::system_endpoints! {
-    "Settings": SettingsRequest => SettingsResponse { const SINCE: Format = Format::V4; };
-    "SetSetting": SetSettingRequest => SettingInfo { const SINCE: Format = Format::V4; const SENSITIVE: bool = true; };
-    "UnsetSetting": UnsetSettingRequest => SettingInfo { const SINCE: Format = Format::V4; };
-    "CheckProviders": CheckProvidersRequest => CheckProvidersResponse { const SINCE: Format = Format::V4; };
+    "Settings": SettingsRequest => SettingsResponse;
+    "SetSetting": SetSettingRequest => SettingInfo { const SENSITIVE: bool = true; };
+    "UnsetSetting": UnsetSettingRequest => SettingInfo;
+    "CheckProviders": CheckProvidersRequest => CheckProvidersResponse;
 }
 
 /// Neither the node nor any of its services declares this setting.

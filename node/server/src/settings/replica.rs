@@ -47,8 +47,9 @@ impl Replica {
     pub fn new(resources: &Resources, services: &[Service], meta: &Meta) -> Arc<Replica> {
         let settings = Arc::new(Settings::pending());
         resources.insert(settings.clone());
-        let declared =
-            services.iter().flat_map(|service| service.settings()).filter(|_| meta.founded < Some(Format::V5));
+        // tidy: format because the format in which a cluster was created decides its defaults
+        let is_upgraded = meta.founded < Some(Format::V5);
+        let declared = services.iter().flat_map(|service| service.settings()).filter(|_| is_upgraded);
         let upgraded_defaults = declared.filter_map(|setting| Some((setting.key, setting.upgraded_default?))).collect();
         let keeps_format_4_defaults = meta.keeps_format_4_defaults().into();
         let (stored, revision) = (Mutex::default(), watch::Sender::new(None));
@@ -71,10 +72,7 @@ impl Replica {
             if self.keeps_format_4_defaults.swap(keeps, Ordering::Relaxed) != keeps && self.is_loaded() {
                 self.publish();
             }
-            // An older cluster format cannot store settings, and nodes that run it do not support the query.
-            let is_supported = meta.borrow().active >= Format::V4;
-            let read = if is_supported { self.refresh(&router).await } else { Ok(()) };
-            match read {
+            match self.refresh(&router).await {
                 Err(error) if !error.is(&reasons::NO_SUCH_SERVICE) => {
                     tracing::debug!(%error, "cannot read the cluster's settings");
                 }

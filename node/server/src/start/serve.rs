@@ -251,6 +251,10 @@ async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, r
     let mut said = started;
     while let Err(waits) = status.ready() {
         looks.tick().await;
+        // A migration needs to find the groups' leaders.
+        if !status.member.meta().borrow().is_migrated() {
+            status.announce();
+        }
         if said.elapsed() >= SAY {
             said = std::time::Instant::now();
             let waited = started.elapsed();

@@ -27,10 +27,9 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
 use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Format};
+use wire::{Endpoint, Error, FailedAt};
 
 /// The most calls per second that are traced at their caller's request. Any account may request tracing, so the limit
 /// keeps it from slowing the node down.
@@ -316,10 +315,9 @@ impl Observed {
         self.is_discarded = true;
     }
 
-    /// Returns the context for the work of this call. An older node would treat every trace as sampled.
-    pub(crate) fn context(&self, active: Format) -> Trace {
-        let context = self.record.context;
-        if active >= Format::V6 || Flags::of(&context).is_sampled { context } else { trace::NONE }
+    /// Returns the context for the work of this call.
+    pub(crate) fn context(&self) -> Trace {
+        self.record.context
     }
 
     /// Runs a part of the call, and notes the table and the rows that it reports.
@@ -427,7 +425,7 @@ fn runs_code(endpoint: &Endpoint) -> bool {
 }
 
 fn name_of(endpoint: &Endpoint) -> Name {
-    (endpoint.service, endpoint.public_name())
+    (endpoint.service, endpoint.name)
 }
 
 /// Returns the field of a call's record that shows what the call addresses.

@@ -16,7 +16,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::time::{Interval, MissedTickBehavior, interval};
-use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 const ROUND_SECONDS: u64 = 2;
@@ -89,7 +88,7 @@ impl HealthMonitor {
         loop {
             rounds.tick().await;
             let meta = self.status.member.meta().borrow().clone();
-            let others = meta.nodes.iter().filter(|row| row.node != self.status.node && meta.active >= Format::V6);
+            let others = meta.nodes.iter().filter(|row| row.node != self.status.node);
             let asked: Vec<_> = others.map(|row| self.ask(row.node)).collect();
             let answers = join_all(asked).await;
             self.status.reports.send_replace(answers.into_iter().flatten().chain([self.report()]).collect());

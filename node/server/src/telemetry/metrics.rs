@@ -275,9 +275,14 @@ fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
 fn work(sheet: &mut Sheet, work: &Work) {
     let unix_seconds = |measure| work.total(measure).time.0.unsigned_abs() / 1_000_000_000;
     let help = "Failed runs of workflows, until they are retried, deleted or expire";
-    sheet.gauge("failed_runs", help, work.total(Measure::FailedRuns).count);
+    let failed = [Measure::FailedRuns, Measure::StoppedRuns];
+    sheet.gauge("failed_runs", help, failed.into_iter().map(|measure| work.total(measure).count).sum());
     let help = "When the latest of the failed runs failed, or 0";
-    sheet.gauge("failed_run_timestamp_seconds", help, unix_seconds(Measure::FailedRuns));
+    sheet.gauge(
+        "failed_run_timestamp_seconds",
+        help,
+        unix_seconds(Measure::FailedRuns).max(unix_seconds(Measure::StoppedRuns)),
+    );
     let kinds =
         // tidy: service because these are the values of a label
     [("actor", Measure::ActorDeadLetters), ("group", Measure::GroupDeadLetters), ("topic", Measure::DeadEvents)];

@@ -114,15 +114,15 @@ enum Question {
     Traces(TracesRequest),
     Logs(LogsRequest),
     Load,
-    /// Asks for any problem with the node's TLS certificate, for `commons doctor`. An older node refuses this query.
+    /// Asks for any problem with the node's TLS certificate, for `commons doctor`.
     Certificate,
     /// These entries carried traced commands: record the fsyncs that made them durable.
     Traced(Vec<fsyncs::Traced>),
-    /// Asks for an account's recent calls. An older node refuses this query.
+    /// Asks for an account's recent calls.
     RecentCalls(RecentCallsRequest),
-    /// Asks for the node's health report. Format 6 introduced it.
+    /// Asks for the node's health report.
     Health,
-    /// Asks for an account's part of a trace. An older node refuses this query and the next two.
+    /// Asks for an account's part of a trace.
     AccountTrace(String, [u8; 16]),
     /// Asks for the counts of an account's requests.
     Minutes(String),

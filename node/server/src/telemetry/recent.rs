@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval};
-use wire::{Error, Format, Rfc3339};
+use wire::{Error, Rfc3339};
 
 const MINUTE_NS: i64 = 60_000_000_000;
 const ANNOUNCED_EVERY: Duration = Duration::from_millis(200);
@@ -50,7 +50,7 @@ pub(super) async fn maintain(router: Router, status: Arc<NodeStatus>) {
         }
         pace.tick().await;
         let (marks, meta) = (tracer.requests.take_marks(), router.meta());
-        if marks.is_empty() || meta.nodes.len() < 2 || meta.active < Format::V6 {
+        if marks.is_empty() || meta.nodes.len() < 2 {
             continue;
         }
         let question = json(&Question::Keep(marks));
@@ -72,7 +72,6 @@ impl Observer {
         if let Some(by_id) = self.with_ids(&asked).await {
             calls.extend(self.ask::<RecentCall>(self.nodes(), &Question::RecentCalls(by_id)).await.0);
         }
-        calls.retain(|call| !call.id.is_empty() || passes_newer_filters(call, &asked));
         calls.sort_by_key(|call| Reverse(call.at));
         calls.truncate(page(asked.limit));
         let targets = calls.iter_mut().map(|call| &mut call.target).collect();
@@ -197,14 +196,4 @@ impl Observer {
 
 fn endpoint(record: &Record) -> String {
     if record.endpoint.is_empty() { String::new() } else { actors::trace::name_of(record).into_owned() }
-}
-
-/// Applies the filters that a node of release 0.1.2 has ignored.
-fn passes_newer_filters(call: &RecentCall, asked: &RecentCallsRequest) -> bool {
-    asked.target.is_empty()
-        && asked.path.is_empty()
-        && !(asked.requests && call.token.contains(':'))
-        && [0, call.code].contains(&asked.code)
-        && call.duration_us / 1000 >= asked.min_duration_ms.unsigned_abs()
-        && asked.since.is_none_or(|since| call.at.plus(Duration::from_micros(call.duration_us)) >= since)
 }

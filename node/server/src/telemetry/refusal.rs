@@ -6,8 +6,7 @@
 use sdk::end_user::NOT_ALLOWED;
 use serde_json::Value;
 use wire::endpoint::property::Property;
-use wire::failed_at::FailedAt;
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, FailedAt};
 
 const NAME_CHARS_MAX: usize = 128;
 
@@ -34,7 +33,7 @@ pub(super) fn of(
         return None;
     }
     let (table, rule) = if endpoint.has(Property::HasTables) {
-        of_db(endpoint.public_name(), failed_at, &request()?)?
+        of_db(endpoint.name, failed_at, &request()?)?
     } else if endpoint.has(Property::HasIndexRules) {
         (request()?["index"].as_str()?.into(), "read".into())
     } else if endpoint.has(Property::HasFileRules) {

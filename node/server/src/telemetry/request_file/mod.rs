@@ -4,8 +4,7 @@
 //! file from memory when it is too large or holds something that was erased or has expired.
 //!
 //! Erasures are not announced, so none can be missed. The task asks the registry about each account of the log every few
-//! seconds, and it neither saves nor restores an account's traces before it has an answer. The registry answers from
-//! format 7 on, so no file exists before that.
+//! seconds, and it neither saves nor restores an account's traces before it has an answer.
 
 mod lines;
 mod saver;
