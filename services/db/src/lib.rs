@@ -9,12 +9,11 @@
 //! read, or one with an `offset`, may see some of the writes made while it runs. It may then miss a record, or count it
 //! twice, if those writes move the record within the index that the read follows.
 //!
-//! End users reach a table through its `rules`, which filter their reads and decide their writes (`checked`). A live
-//! query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text `search`
-//! scores the `text` of the records that the `postings` lead to.
+//! A live query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text
+//! `search` scores the `text` of the records that the `postings` lead to.
 //!
-//! A `database` is one entity that holds several tables, with transactions, schemas, references and rules that look at
-//! other tables. The tables described above, which belong to no database, are *standalone*.
+//! A `database` is one entity that holds several tables, with transactions, schemas, references and rules for end
+//! users. The tables described above, which belong to no database, are *standalone*. End users cannot reach them.
 //!
 //! These modules lie in the folders of `service`. Each folder uses only those listed before it.
 //!
@@ -26,14 +25,14 @@
 //! | `vector` | The vectors of a database's table, and their codes. |
 //! | `table` | The two kinds of table, and the entities that store a table. |
 //! | `query` | The query language, its planner and its execution. |
-//! | `access` | The rules for end users. |
+//! | `access` | The admission of end users. |
 //! | `write` | The validation and the commit of a write. |
 //! | `live` | Live queries. |
 //! | `database` | Databases. |
 //! | `handlers` | The public endpoints that read, write and search. |
 //! | `sql` | The copy of tables that the SQL engine queries. |
 //!
-//! A standalone table cannot have a unique index once it has several parts, and its rules see only one record.
+//! A standalone table cannot have a unique index once it has several parts.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "1024"]

@@ -63,7 +63,6 @@ impl Layout {
                 Content::Field(_, FieldType::Any) => "",
             };
             let collation = match column.kind {
-                Some(ColumnKind::Stamp) => Some(times::STAMP),
                 Some(ColumnKind::Time | ColumnKind::Date) => Some(times::STRICT),
                 _ => usual_collation,
             };

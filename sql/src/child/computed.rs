@@ -7,32 +7,15 @@
 
 use super::columns::Layout;
 use super::failure::Result;
-use super::times::{COMPUTED_STAMP, INSTANT, STAMP, STRICT};
+use super::times::{INSTANT, STRICT};
 use super::tokens::{self, Token};
 use rusqlite::Connection;
-use service_support_sql::ColumnKind;
 
 /// In the empty database, this built-in collation stands for a comparison by bytes that must be kept.
 const KEPT: &str = "RTRIM";
 
-/// Returns the collation for a statement's computed values, or `None` if they are compared by their bytes.
-pub fn collation(sql: &str, layouts: &[Layout], as_instants: bool) -> Option<&'static str> {
-    let tokens = tokens::of(sql);
-    let is_conversion = |pair: &[Token]| (pair[0].is("instant") || pair[0].is("local_time")) && pair[1].is("(");
-    if as_instants || tokens.windows(2).any(is_conversion) {
-        return Some(INSTANT);
-    }
-    if !tokens.iter().any(|token| token.is("datetime") || token.is("current_timestamp")) {
-        return None;
-    }
-    let mut stamps = layouts.iter().flat_map(|layout| &layout.columns).filter(|it| it.kind == Some(ColumnKind::Stamp));
-    stamps
-        .any(|stamp| tokens.iter().any(|token| token.name().eq_ignore_ascii_case(&stamp.name)))
-        .then_some(COMPUTED_STAMP)
-}
-
-/// Returns a valid statement with `collation` added to its comparisons of computed values.
-pub fn collate(empty: &Connection, sql: &str, layouts: &[Layout], collation: &str) -> Result<String> {
+/// Returns a valid statement with [`INSTANT`] added to its comparisons of computed values.
+pub fn collate(empty: &Connection, sql: &str, layouts: &[Layout]) -> Result<String> {
     for layout in layouts {
         empty.execute_batch(&layout.definition(Some(KEPT)))?;
     }
@@ -46,7 +29,7 @@ pub fn collate(empty: &Connection, sql: &str, layouts: &[Layout], collation: &st
         // The clause is a syntax error where the token is no operator, as in `->>` and `ROWS BETWEEN`.
         let Ok(after) = Uses::of(empty, &format!("{left} COLLATE BINARY {right}")) else { continue };
         if after.kept >= before.kept && before.of_times.saturating_sub(after.of_times) < comparisons {
-            collated.insert_str(token.start, &format!(" COLLATE {collation} "));
+            collated.insert_str(token.start, &format!(" COLLATE {INSTANT} "));
         }
     }
     Ok(collated)
@@ -99,7 +82,7 @@ impl Uses {
         let (mut instructions, mut uses) = (program.raw_query(), Uses::default());
         while let Some(instruction) = instructions.next()? {
             let Ok(operand) = instruction.get_ref(column)?.as_str() else { continue };
-            uses.of_times += operand.matches(STAMP).count() + operand.matches(STRICT).count();
+            uses.of_times += operand.matches(STRICT).count();
             uses.kept += operand.matches(KEPT).count() + operand.matches("NOCASE").count();
         }
         Ok(uses)

@@ -50,12 +50,7 @@ fn serve() -> Result<()> {
         db.execute_batch(&layout.definition(None))?;
     }
     let names = statement::check(&mut db, &sql, &params)?;
-    if let Some(collation) = computed::collation(&sql, &layouts, comparisons.as_instants) {
-        sql = computed::collate(&open(memory_bytes)?, &sql, &layouts, collation)?;
-        if collation == times::INSTANT {
-            times::compare_stamps_as_instants(&db)?;
-        }
-    }
+    sql = computed::collate(&open(memory_bytes)?, &sql, &layouts)?;
     plan::keep_used(&db, &sql, &mut layouts)?;
     layouts.iter().try_for_each(|layout| layout.check_spelling(&sql))?;
     let indexes = plan::indexes(&db, &sql, &layouts)?;

@@ -12,17 +12,12 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::OnceLock;
 
-/// The collation of stamped columns in a database that compares other times as text.
-pub const STAMP: &str = "as_stamp";
-/// The collation of computed values in such a database. It also completes a stamp that was cut after its seconds.
-pub const COMPUTED_STAMP: &str = "as_computed_stamp";
 /// The collation that compares times as instants, and other texts by their bytes.
 pub const INSTANT: &str = "as_instant";
 /// The collation of declared times and dates. It is [`INSTANT`], but another text fails the query.
 pub const STRICT: &str = "as_strict_instant";
 
 const DATE_FORM: &str = "0000-00-00";
-const DATETIME_FORM: &str = "0000-00-00 00:00:00";
 const STAMP_FORM: &str = "0000-00-00T00:00:00.000Z";
 const NANOSECOND_DIGITS: usize = 9;
 const QUOTED_CHARS_MAX: usize = 100;
@@ -31,8 +26,6 @@ const QUOTED_CHARS_MAX: usize = 100;
 static UNREADABLE: OnceLock<String> = OnceLock::new();
 
 pub fn register(db: &Connection) -> Result<()> {
-    db.create_collation(STAMP, |a, b| as_stamp(a, &[' ']).cmp(&as_stamp(b, &[' '])))?;
-    db.create_collation(COMPUTED_STAMP, |a, b| as_stamp(a, &[' ', 'T']).cmp(&as_stamp(b, &[' ', 'T'])))?;
     db.create_collation(INSTANT, |a, b| compare(a, b, |_| ()))?;
     db.create_collation(STRICT, |a, b| compare(a, b, note_unreadable))?;
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
@@ -48,11 +41,6 @@ pub fn register(db: &Connection) -> Result<()> {
         Ok(first_argument(call, now).and_then(|time| local_time(time, &zone)))
     })?;
     Ok(())
-}
-
-/// Lets stamps be compared with the results of `instant()`, which have more digits.
-pub fn compare_stamps_as_instants(db: &Connection) -> Result<()> {
-    Ok(db.create_collation(STAMP, |a, b| compare(a, b, |_| ()))?)
 }
 
 /// Fails if the query has compared a column of times with something else.
@@ -84,16 +72,6 @@ pub fn print(time: DateTime, digits: usize) -> String {
 fn is_start_of(form: &str, text: &str) -> bool {
     let fits = |(wanted, byte): (u8, u8)| byte == wanted || wanted == b'0' && byte.is_ascii_digit();
     text.len() <= form.len() && form.bytes().zip(text.bytes()).all(fits)
-}
-
-/// Spells a time like a stamp if one of `separators` follows its date. Other texts stay as they are.
-fn as_stamp<'a>(text: &'a str, separators: &[char]) -> Cow<'a, str> {
-    let Some((date, rest)) = text.split_at_checked(DATE_FORM.len()) else { return text.into() };
-    let Some(time) = rest.strip_prefix(separators).filter(|_| is_start_of(DATE_FORM, date)) else { return text.into() };
-    let stamp = format!("{date}T{time}");
-    let has_seconds = stamp.len() >= DATETIME_FORM.len() && is_start_of(STAMP_FORM, &stamp);
-    let padding = if has_seconds { &STAMP_FORM[stamp.len()..] } else { "" };
-    (stamp + padding).into()
 }
 
 /// A time sorts among other texts as its longest form in UTC does, so the order is total.

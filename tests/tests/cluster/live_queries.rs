@@ -1,5 +1,5 @@
-//! An end user writes to a partitioned table and follows a live query, while the node that serves the stream and leads
-//! the table's group is killed.
+//! An end user writes to a database's table and follows a live query, while the node that serves the stream and leads
+//! the database's group is killed.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Map, Value, json};
@@ -8,12 +8,14 @@ use tests::cluster::{Cluster, Size};
 use tests::http::{Http, Lines};
 use tests::wait;
 
+const TABLE: &str = "app/notes";
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// There is only one data group, so its leader owns the table.
+/// There is only one data group, so its leader owns the database.
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
-/// Calls `db` under a request id, and repeats the call while the cluster is unavailable.
-async fn db(http: &Http, endpoint: &str, body: Value, request_id: &str) -> Result<Value> {
+/// Calls `db` on the table under a request id, and repeats the call while the cluster is unavailable.
+async fn db(http: &Http, endpoint: &str, mut body: Value, request_id: &str) -> Result<Value> {
+    body["table"] = TABLE.into();
     let path = format!("/v1/db/{endpoint}");
     let poll = || async {
         let reply = http.call_with_id(&path, &body, request_id).await?;
@@ -74,14 +76,13 @@ async fn a_users_live_query_resumes_on_another_node() -> Result<()> {
     let (ann_at_first, ann) = (at(first, &session["access_token"]), at(second, &session["access_token"]));
 
     let rule = "owner == $user";
-    db(&owner, "SetRules", json!({"read": rule, "create": rule, "update": rule, "delete": rule}), "rules").await?;
-    db(&owner, "ConfigureTable", json!({"split_rows": 1}), "split").await?;
-    db(&owner, "ConfigureSearch", json!({"fields": ["title"]}), "search").await?;
+    let notes = json!({"rules": {"read": rule, "create": rule, "update": rule, "delete": rule}, "search": ["title"]});
+    owner.call("/v1/db/SetSchema", &json!({"database": "app", "tables": {"notes": notes}})).await?.done()?;
     db(&owner, "Create", json!({"record": {"id": "hidden", "owner": "bob", "title": "new"}}), "hidden").await?;
     for id in ["a", "b"] {
         db(&ann, "Create", json!({"record": {"id": id, "owner": session["user"]["id"], "title": "old"}}), id).await?;
     }
-    let mut titles = Titles { request: json!({"existing": true, "after": "0"}), by_id: Map::new() };
+    let mut titles = Titles { request: json!({"table": TABLE, "existing": true, "after": "0"}), by_id: Map::new() };
     let mut stream = ann_at_first.follow("/v1/db/Watch", &titles.request).await?;
     titles.apply_until(&mut stream, json!({"a": "old", "b": "old"})).await?;
     let update = json!({"id": "a", "record": {"title": "older"}});

@@ -14,7 +14,7 @@ async fn totals_stay_constant_under_steady_transfers() -> Result<()> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 1 }, None).await?;
     cluster.settled(Duration::from_secs(120)).await?;
     let client = cluster.client(0).await?;
-    let table = json!({"schema": {"properties": {"n": {"type": "integer"}}}});
+    let table = json!({"schema": {"properties": {"n": {"type": "integer"}, "padding": {}}}});
     client.call_json("db", "SetSchema", &json!({"database": "bank", "tables": {"a": table, "b": table}})).await?;
     let transact =
         async |writes: Value| client.call_json("db", "Transact", &json!({"database": "bank", "writes": writes})).await;

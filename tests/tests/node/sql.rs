@@ -26,11 +26,15 @@ impl Shop {
     async fn start() -> Result<Shop> {
         let shop = Shop(Setup::new(Verb::Start)?.arg("--memory=8GiB").start().await?);
         let tables = json!({
-            "people": {"schema": {"properties": {"name": {"type": "string"}, "city": {}}}, "rules": {"read": "true"}},
+            "people": {
+                "schema": {"properties": {"name": {"type": "string"}, "city": {}}, "additionalProperties": true},
+                "rules": {"read": "true"},
+            },
             "orders": {
                 "schema": {
                     "properties": {"total": {"$ref": "#/$defs/money"}, "paid": {"type": "boolean"}, "tags": {}},
                     "$defs": {"money": {"type": ["number", "null"]}},
+                    "additionalProperties": true,
                 },
                 "references": {"buyer": "people"},
                 "indexes": [{"fields": ["city"]}],

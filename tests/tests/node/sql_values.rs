@@ -8,13 +8,15 @@ use tests::{Node, Setup, Verb};
 struct Database(Node);
 
 impl Database {
-    async fn start(edition: i32, table: Value, records: &[Value]) -> Result<Database> {
+    async fn start(table: Value, records: &[Value]) -> Result<Database> {
         let node = Setup::new(Verb::Start)?.start().await?;
-        let schema = json!({"database": "app", "edition": edition, "tables": {"t": table}});
+        let schema = json!({"database": "app", "tables": {"t": table}});
         node.caller().call("/v1/db/SetSchema", &schema).await?.done()?;
-        for record in records {
-            node.caller().call("/v1/db/Create", &json!({"table": "app/t", "record": record})).await?.done()?;
-        }
+        let writes = Value::from_iter(records.iter().map(|record| json!({"record": record})));
+        node.caller()
+            .call("/v1/db/Batch", &json!({"table": "app/t", "writes": writes, "keep_stamps": true}))
+            .await?
+            .done()?;
         Ok(Database(node))
     }
 
@@ -38,18 +40,18 @@ impl Database {
 }
 
 #[tokio::test]
-async fn stamps_compare_with_datetime_and_group_by_local_days_in_edition_2026() -> Result<()> {
+async fn stamps_compare_with_datetime_and_group_by_local_days() -> Result<()> {
     // Berlin's clocks went back on 26 October, so that day had 25 hours.
     let times = ["2025-10-25T21:59:59.999Z", "2025-10-25T22:00:00.000Z", "2025-10-26T22:30:00.000Z"];
     let table = json!({"fields": {"made": "created_at"}});
-    let db = Database::start(2026, table, &times.map(|made| json!({"made": made}))).await?;
+    let db = Database::start(table, &times.map(|made| json!({"made": made}))).await?;
     for (sql, values) in [
         ("SELECT made FROM t WHERE made <= datetime('2025-10-25 22:00') ORDER BY 1", json!(times[..2])),
         ("SELECT made FROM t WHERE datetime('2025-10-25 22:00', 'subsec') = made", json!([times[1]])),
         ("SELECT max(made) < datetime('2025-10-26 23:00'), min(made) > '2025-10' FROM t", json!([1, 1])),
         ("SELECT sum(substr(made, 1, 19) >= datetime('2025-10-25 22:00')) FROM t", json!([2])),
         ("SELECT max(made) < 2025 || substr(datetime('2000-10-26 23:00'), 5) FROM t", json!([1])),
-        ("SELECT count(made), trim('2025-01-01 10:00') = '2025-01-01T10:00' FROM t", json!([3, 0])),
+        ("SELECT count(made), trim('2025-01-01 10:00') = '2025-01-01T10:00' FROM t", json!([3, 1])),
         ("SELECT sum(instant(made) < '2025-10-26T00:00:00+02:00'), sum(made = instant(made)) FROM t", json!([1, 3])),
         (
             "SELECT date(local_time(made, 'Europe/Berlin')), count(*) FROM t GROUP BY 1",
@@ -66,7 +68,7 @@ async fn stamps_compare_with_datetime_and_group_by_local_days_in_edition_2026() 
 }
 
 #[tokio::test]
-async fn times_are_instants_and_ids_are_numbers_in_edition_2027() -> Result<()> {
+async fn times_are_instants_and_ids_are_numbers() -> Result<()> {
     let properties = json!({
         "id": {"type": "integer"},
         "at": {"type": "string", "format": "date-time"},
@@ -79,7 +81,7 @@ async fn times_are_instants_and_ids_are_numbers_in_edition_2027() -> Result<()> 
         json!({"id": 11, "at": "2021-02-01T01:00:00.000001+01:00", "parent": 10}),
     ];
     let table = json!({"schema": {"properties": properties}, "references": {"parent": "t"}});
-    let db = Database::start(2027, table, &records).await?;
+    let db = Database::start(table, &records).await?;
     for (sql, values) in [
         ("SELECT max(id), max(parent), count(DISTINCT at), count(date(at)) FROM t", json!([11, 10, 2, 3])),
         ("SELECT id FROM t WHERE at IN ('2021-02-01T05:30+0530', '2000-01-01') AND at > '2021-02'", json!([9, 10])),
@@ -104,7 +106,7 @@ async fn times_are_instants_and_ids_are_numbers_in_edition_2027() -> Result<()> 
 #[tokio::test]
 async fn mathematical_functions_answer_as_those_of_sqlite_do() -> Result<()> {
     let records = [json!(4), json!(1), json!(null), json!(2), json!(10)].map(|n| json!({"n": n}));
-    let db = Database::start(2026, json!({"schema": {"properties": {"n": {}}}}), &records).await?;
+    let db = Database::start(json!({"schema": {"properties": {"n": {}}}}), &records).await?;
     for (sql, values) in [
         ("SELECT floor(-1.5), ceil('1.5'), trunc(-1.5), floor(3) / 2, floor(3.5) / 2", json!([-2, 2, -1, 1, 1.5])),
         ("SELECT ceiling(9223372036854775807), floor('x'), sqrt(-1), ln(0)", json!([i64::MAX, null, null, null])),

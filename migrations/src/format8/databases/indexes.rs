@@ -1,7 +1,8 @@
 //! Keeps the conditions of partial indexes valid.
 //!
-//! Edition 2026 took any constant in such a condition. Format 8 refuses one that does not fit the type of its field, and
-//! the database would not open. A function overrides that type, and `lower()` changes no number and no boolean.
+//! Edition 2026 took any constant in such a condition. Format 8 refuses one that does not fit the type of its field. The
+//! schema could then not be changed or, if the field is a time, not be loaded. A function overrides the type, and
+//! `lower()` changes no number and no boolean.
 
 use serde_json::{Map, Value};
 use service_db::internals::index::condition::Condition;

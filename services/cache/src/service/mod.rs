@@ -4,9 +4,7 @@ mod commands;
 mod many;
 
 use crate::api::*;
-use commands::{
-    ENTRY, FLOOR, decrement, delete, delete_if, get, get_delete, increment, increment_expiring, list_keys, set, touch,
-};
+use commands::{ENTRY, FLOOR, decrement, delete, get, get_delete, increment, list_keys, set, touch};
 use many::{get_many, set_many};
 use sdk::Service;
 

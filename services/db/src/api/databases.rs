@@ -18,7 +18,6 @@ pub const EXPANSION_TOO_LARGE: Reason = Reason::too_large("expansion_too_large")
 
 pub(super) const DATABASE: Bound = Bound::bytes(1, 62);
 pub(super) const SCHEMA: Bound = Bound::bytes(0, SCHEMA_BYTES_MAX);
-const EDITION: Bound = Bound::range(0, 9999);
 const MIGRATION: Bound = Bound::bytes(1, 512);
 pub(super) const EXPAND: Bound = Bound::items(0, 8).each(&FIELD);
 
@@ -48,13 +47,6 @@ api_types! {
         /// `search`, how often they may search near a text.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
-        /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise
-        /// they get `warnings`.
-        pub strict: bool,
-        /// The edition that governs every call to the database: 2026 or 2027. Without it, a database keeps its
-        /// edition, and a new one gets 2026. Edition 2027 is always strict.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
     }
 
     /// The schema applies to every write from now on.
@@ -87,18 +79,12 @@ api_types! {
         /// The latest calls of `DeleteWhere` that went on in the background, oldest first, and then the calls of `Delete`
         /// whose large cascades are still running.
         pub deletions: Vec<DeletionStatus>,
-        /// The option of `SetSchema`.
-        pub strict: bool,
         /// By table, the old names that `renamed` no longer lists, each with the current name of its field.
         pub retired: JsonObject,
-        /// The names that `RecordMigration` has recorded. It is null until the cluster has format 7.
-        pub migrations: Option<Vec<String>>,
+        /// The names that `RecordMigration` has recorded.
+        pub migrations: Vec<String>,
         /// The restores under its own name that have led to the present data, oldest first. The last 100 are kept.
         pub restores: Vec<DatabaseRestore>,
-        /// Whether a rename or a backfill also applies to the change events that wait. That needs format 7.
-        pub upgrades_events: bool,
-        /// The edition of the database. It is 0 until the cluster has format 7.
-        pub edition: i32,
     }
 
     /// A restore, which has undone what happened to a database between two times.
@@ -267,7 +253,7 @@ api_types! {
         pub deleted: i64,
         /// Whether all matching records are deleted.
         pub done: bool,
-        /// The names and types in the request that do not fit the database's schema.
+        /// What in the request may not do what was intended.
         pub warnings: Vec<String>,
     }
 

@@ -33,7 +33,7 @@ api_types! {
         pub record: JsonObject,
         /// The version of the record.
         pub version: i64,
-        /// What in the request does not fit the schema, and which expansions lack records.
+        /// What in the request may not do what was intended, and which expansions lack records.
         pub warnings: Vec<String>,
     }
 }

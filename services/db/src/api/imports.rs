@@ -14,9 +14,9 @@ api_types! {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
         pub database: String,
-        /// The writes. Each needs an `id`, and none can be a `delete`.
+        /// The writes. Each needs an `id`, and none can be a `delete` or have `where` or `on`.
         #[schemars(transform = IMPORTED.on())]
-        pub writes: Vec<TableWrite>,
+        pub writes: Vec<Write>,
         /// Whether the records that have been deleted since an earlier import are created again.
         pub restore_deleted: bool,
     }

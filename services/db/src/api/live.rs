@@ -1,4 +1,4 @@
-//! The second version of `Watch`, which can follow the result of a query.
+//! `Watch`, which follows the changes of a table or of a query's result.
 
 use super::*;
 
@@ -7,7 +7,7 @@ api_types! {
     ///
     /// If the table does not exist, the stream waits for it. To resume a broken stream, send the same request with the
     /// last item's `version` as `after`, and its `table_id`.
-    pub struct WatchV2Request {
+    pub struct WatchRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
@@ -34,7 +34,7 @@ api_types! {
     }
 
     /// One change to a table or to a query's result.
-    pub struct ChangeV2 {
+    pub struct Change {
         /// The number of the change, counted from 1, after which a stream can be resumed. It is 0 while the existing
         /// records are sent.
         pub version: i64,
@@ -49,7 +49,7 @@ api_types! {
         pub record_version: i64,
         /// Identifies the table whose versions these are.
         pub table_id: String,
-        /// In the first item, what in the query does not fit the database's schema.
+        /// In the first item, what in the query may not do what was intended.
         pub warnings: Vec<String>,
     }
 }

@@ -4,12 +4,10 @@ mod conversions;
 mod databases;
 mod get;
 mod imports;
-mod indexes;
 pub(super) mod inner;
 mod live;
 mod pages;
 mod queries;
-mod records;
 mod rules;
 mod search;
 mod sql;
@@ -22,11 +20,9 @@ pub use conversions::*;
 pub use databases::*;
 pub use get::*;
 pub use imports::*;
-pub use indexes::*;
 pub use live::*;
 pub use pages::*;
 pub use queries::*;
-pub use records::*;
 pub use rules::*;
 pub use search::*;
 pub use service_support_common::versions::OTHER_VERSION;
@@ -41,14 +37,16 @@ pub use writes::*;
 use inner::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use wire::error::reasons::BAD_FIELD;
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Reason, api_types, endpoints};
+use wire::{JsonObject, Reason, api_types, endpoints};
 
-endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
-    [Grantable, NeedsEdition, ExtensionsNeed("Read")] Handler Create(CreateRequest) -> CreateResponse;
+endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Targets(TARGETS)]:
+    [Grantable, NeedsReadWith(&["returning"])] Handler Create(CreateRequest) -> CreateResponse;
     [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
-    [Grantable, NeedsEdition, ExtensionsNeed("Read"), Overwrites] Handler Update(UpdateRequest) -> UpdateResponse;
-    [Grantable, NeedsEdition, ExtensionsNeed("Read")] frees Handler Delete(DeleteRequest) -> DeleteResponse;
+    [Grantable, NeedsReadWith(&["increment", "add", "remove", "where", "on", "returning"]), Overwrites]
+    Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, NeedsReadWith(&["where", "returning"])] frees Handler Delete(DeleteRequest) -> DeleteResponse;
     [Grantable] frees Handler Truncate(TruncateRequest) -> TruncateResponse;
     [Grantable] reads Handler Count(CountRequest) -> CountResponse;
     [Grantable, ChangesDefinitions, AuditedRestoreStep, Overwrites]
@@ -57,7 +55,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     Query ListTables(ListTablesRequest) -> ListTablesResponse, key(directory, "the caller's tables");
     [Grantable, ChangesDefinitions, AuditedRestoreStep]
     frees settles Command DropTable(DropTableRequest) -> DropTableResponse, key(of_dropped, "the caller's tables");
-    [Grantable, Destroys, NeedsEdition, ExtensionsNeed("Read")] Handler Batch(BatchRequest) -> BatchResponse;
+    [Grantable, Destroys, NeedsReadWith(READ_BY_BATCH)] Handler Batch(BatchRequest) -> BatchResponse;
     [Grantable] reads Handler Aggregate(AggregateRequest) -> AggregateResponse;
     [Grantable] reads Handler Explain(ExplainRequest) -> ExplainResponse;
     [Grantable, ChangesDefinitions] Handler CreateIndex(CreateIndexRequest) -> CreateIndexResponse;
@@ -66,175 +64,122 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     [Grantable] reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
     [Grantable] reads Stream Watch(WatchRequest) -> Change;
 
-    since(Format::V4) {
-        [ChangesDefinitions, Overwrites] frees Handler SetRules(SetRulesRequest) -> SetRulesResponse;
-        [Grantable] reads Handler ReadRules(ReadRulesRequest) -> Rules;
-        [Grantable, ChangesDefinitions, Overwrites]
-        Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
-        [Grantable, SpendsMoneyWith("near")] reads Handler Search(SearchRequest) -> SearchResponse;
-    }
+    [ChangesDefinitions, Overwrites] frees Handler SetRules(SetRulesRequest) -> SetRulesResponse;
+    [Grantable] reads Handler ReadRules(ReadRulesRequest) -> Rules;
+    [Grantable, ChangesDefinitions, Overwrites]
+    Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
+    [Grantable, SpendsMoneyWith("near")] reads Handler Search(SearchRequest) -> SearchResponse;
 
-    extends(ReadRequest) reads Handler ReadV2(ReadV2Request) -> ReadResponse;
-    extends(CountRequest) reads Handler CountV2(CountV2Request) -> CountResponse;
-    extends(AggregateRequest) reads Handler AggregateV2(AggregateV2Request) -> AggregateResponse;
-    extends(ExplainRequest) reads Handler ExplainV2(ExplainV2Request) -> ExplainResponse;
-    extends(WatchRequest) reads Stream WatchV2(WatchV2Request) -> ChangeV2;
-    extends(AggregateRequest) since(Format::V5) reads Handler AggregateV3(AggregateV3Request) -> AggregateV3Response;
-    extends(CreateIndexRequest) since(Format::V5) Handler CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse;
-    extends(ReadRequest) since(Format::V6) reads Handler ReadV3(ReadV3Request) -> ReadV3Response;
-    extends(CountRequest) since(Format::V6) reads Handler CountV3(CountV3Request) -> CountV3Response;
+    [Grantable] reads Stream WatchPage(WatchPageRequest) -> ReadResponse;
+    internal Query Expanded(ExpandedRequest) -> Expanded, key(of_table, "table");
 
-    since(Format::V6) {
-        [Grantable] reads Stream WatchPage(WatchPageRequest) -> ReadV3Response;
-        internal Query Expanded(ExpandedRequest) -> Expanded, key(of_table, "table");
-    }
-
-    extends(AggregateRequest) since(Format::V7) reads Handler AggregateV4(AggregateV4Request) -> AggregateV4Response;
-    extends(SearchRequest) since(Format::V7) reads Handler SearchV2(SearchV2Request) -> SearchV2Response;
-
-    since(Format::V7) {
-        [Grantable, AlsoAllowedBy("Read"), NeverEmpty("query")] reads Handler Get(GetRequest) -> GetResponse;
-    }
+    [Grantable, AlsoAllowedBy("Read"), NeverEmpty("query")] reads Handler Get(GetRequest) -> GetResponse;
 
     [RestoreStep] internal Command Open(OpenRequest) -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");
     [RestoreStep] internal Query Find(FindRequest) -> Found, key(directory, "the caller's tables");
 
-    since(Format::V5) {
-        [RestoreStep] internal Command Advance(AdvanceRequest) -> Done, key table;
-        [AuditedRestoreStep] internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
-    }
+    [RestoreStep] internal Command Advance(AdvanceRequest) -> Done, key table;
+    [AuditedRestoreStep] internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
 
-    since(Format::V6) {
-        internal frees Command Label(LabelRequest) -> Done, key table;
-        internal Command Relist(RelistRequest) -> Done, key(directory, "the caller's tables");
-        internal Command Rejoin(RejoinRequest) -> Done, key table;
-    }
+    internal frees Command Label(LabelRequest) -> Done, key table;
+    internal Command Relist(RelistRequest) -> Done, key(directory, "the caller's tables");
+    internal Command Rejoin(RejoinRequest) -> Done, key table;
 
-    internal settles Command Commit(CommitRequest) -> BatchResponse, key table;
+    internal settles Command Commit(CommitRequest) -> Committed, key table;
     internal frees settles Command Erase(EraseRequest) -> Done, key table;
     internal frees settles Command Clear(ClearRequest) -> Done, key(of_table, "table");
     internal settles Command AddIndex(AddIndexRequest) -> CreateIndexResponse, key(of_table, "table");
     internal frees settles Command EndIndex(EndIndexRequest) -> Done, key(of_table, "table");
     internal Command Limit(LimitRequest) -> Done, key(of_table, "table");
-    internal Query Changes(ChangesRequest) -> Changes, key(of_table, "table");
 
     internal Command Store(StoreRequest) -> Done, key part;
     internal frees Command Remove(RemoveRequest) -> Done, key part;
     internal frees Command End(EndRequest) -> Done, key part;
     internal Command Build(BuildRequest) -> Done, key(of_table, "part");
     internal Query Look(LookRequest) -> Looked, key(of_table, "part");
-    internal Query Step(StepRequest) -> Stepped, key(of_table, "part");
 
-    since(Format::V4) {
-        internal Query Await(AwaitRequest) -> Found, key(directory, "the caller's tables");
-        internal Query Inspect(InspectRequest) -> Inspected, key(of_table, "table");
-        internal Query Feed(FeedRequest) -> Feed, key(of_table, "table");
-        internal Command Retain(RetainRequest) -> Done, key(of_table, "table");
-        internal Query BoundStep(BoundStepRequest) -> Stepped, key(of_table, "the step's part");
-        internal Query Effects(EffectsRequest) -> Effects, key part;
-        internal frees Command Judge(JudgeRequest) -> Judged, key part;
-        internal frees Command Keep(KeepRequest) -> Done, key part;
-        internal Command IndexWords(IndexWordsRequest) -> Done, key(of_table, "part");
+    internal Query Await(AwaitRequest) -> Found, key(directory, "the caller's tables");
+    internal Query Inspect(InspectRequest) -> Inspected, key(of_table, "table");
+    internal Query Feed(FeedRequest) -> Feed, key(of_table, "table");
+    internal Command Retain(RetainRequest) -> Done, key(of_table, "table");
+    internal Query BoundStep(BoundStepRequest) -> Stepped, key(of_table, "the step's part");
+    internal Query Effects(EffectsRequest) -> Effects, key part;
+    internal frees Command Keep(KeepRequest) -> Done, key part;
+    internal Command IndexWords(IndexWordsRequest) -> Done, key(of_table, "part");
 
-        internal frees Command StoreRules(StoreRulesRequest) -> Done, key table;
-        internal settles Command SetSearch(SetSearchRequest) -> Done, key table;
-        internal settles Command UserCommit(UserCommitRequest) -> UserCommitted, key table;
-        internal frees settles Command UserErase(UserEraseRequest)
-            -> UserCommitted, key(table_of_erase, "the commit's table");
-    }
+    internal settles Command SetSearch(SetSearchRequest) -> Done, key table;
 
     // The endpoints for databases, which hold several tables.
-    since(Format::V5) {
-        [ChangesDefinitions, Destroys, Overwrites]
-        settles Command SetSchema(SetSchemaRequest) -> SetSchemaResponse, key(of_database, "database");
-        [Grantable, Destroys, Subject("database"), NeedsEdition, ExtensionsNeed("Read")]
-        Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
-        [Grantable, RestoreStep]
-        Query DescribeDatabase(DescribeDatabaseRequest) -> DescribeDatabaseResponse, key(of_database, "database");
-        [Grantable]
-        Gather ListDatabases(ListDatabasesRequest) -> ListDatabasesResponse, page(databases: String, 100..1000);
-        [Grantable] Query ExportDatabase(ExportDatabaseRequest) -> ExportDatabaseResponse, key(of_database, "database");
-        [Grantable] Query ValidateRecords(ValidateRecordsRequest)
-            -> ValidateRecordsResponse, key(of_table, "the table's database");
-        [Grantable] Query TryRule(TryRuleRequest) -> TryRuleResponse, key(of_table, "the table's database");
-        [Grantable]
-        frees Command DeleteWhere(DeleteWhereRequest) -> DeleteWhereResponse, key(of_table, "the table's database");
-        [Grantable, ChangesDefinitions]
-        frees Command DropDatabase(DropDatabaseRequest) -> DropDatabaseResponse, key(of_database, "database");
+    [ChangesDefinitions, Destroys, Overwrites]
+    settles Command SetSchema(SetSchemaRequest) -> SetSchemaResponse, key(of_database, "database");
+    [Grantable, Destroys, Subject("database"), NeedsReadWith(&["writes.where", "writes.on", "returning"])]
+    Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
+    [Grantable, RestoreStep]
+    Query DescribeDatabase(DescribeDatabaseRequest) -> DescribeDatabaseResponse, key(of_database, "database");
+    [Grantable]
+    Gather ListDatabases(ListDatabasesRequest) -> ListDatabasesResponse, page(databases: String, 100..1000);
+    [Grantable] Query ExportDatabase(ExportDatabaseRequest) -> ExportDatabaseResponse, key(of_database, "database");
+    [Grantable] Query ValidateRecords(ValidateRecordsRequest)
+        -> ValidateRecordsResponse, key(of_table, "the table's database");
+    [Grantable] Query TryRule(TryRuleRequest) -> TryRuleResponse, key(of_table, "the table's database");
+    [Grantable]
+    frees Command DeleteWhere(DeleteWhereRequest) -> DeleteWhereResponse, key(of_table, "the table's database");
+    [Grantable, ChangesDefinitions]
+    frees Command DropDatabase(DropDatabaseRequest) -> DropDatabaseResponse, key(of_database, "database");
 
-        internal body(2 << 20) Command Apply(ApplyRequest) -> TransactV2Response, key(of_database, "database");
-        internal frees body(2 << 20) Command ApplyErasure(ApplyErasureRequest)
-            -> TransactV2Response, key(of_database, "database");
-        internal Command EditTable(EditTableRequest) -> SetSchemaResponse, key(of_table, "table");
-        internal Query Access(AccessRequest) -> Access, key(of_table, "table");
-        internal Query Lookup(LookupRequest) -> LookupResponse, key(of_database, "database");
-        internal Command CheckRecords(CheckRecordsRequest) -> Done, key(of_table, "table");
-        internal frees Command DeleteMore(DeleteMoreRequest) -> Done, key(of_database, "database");
-        [RestoreStep]
-        internal Query LocateDatabase(LocateDatabaseRequest) -> DatabaseLocation, key(of_database, "database");
-        [AuditedRestoreStep] internal Command BeginDatabaseRestore(BeginDatabaseRestoreRequest)
-            -> DatabaseLocation, key(of_database, "database");
-        [RestoreStep] internal Command FinishDatabaseRestore(FinishDatabaseRestoreRequest)
-            -> DatabaseLocation, key(of_database, "database");
-    }
+    internal body(2 << 20) Command Apply(ApplyRequest) -> TransactResponse, key(of_database, "database");
+    internal frees body(2 << 20) Command ApplyErasure(ApplyErasureRequest)
+        -> TransactResponse, key(of_database, "database");
+    internal Command EditTable(EditTableRequest) -> SetSchemaResponse, key(of_table, "table");
+    internal Query Access(AccessRequest) -> Access, key(of_table, "table");
+    internal Query Lookup(LookupRequest) -> LookupResponse, key(of_database, "database");
+    internal Command CheckRecords(CheckRecordsRequest) -> Done, key(of_table, "table");
+    internal frees Command DeleteMore(DeleteMoreRequest) -> Done, key(of_database, "database");
+    [RestoreStep]
+    internal Query LocateDatabase(LocateDatabaseRequest) -> DatabaseLocation, key(of_database, "database");
+    [AuditedRestoreStep] internal Command BeginDatabaseRestore(BeginDatabaseRestoreRequest)
+        -> DatabaseLocation, key(of_database, "database");
+    [RestoreStep] internal Command FinishDatabaseRestore(FinishDatabaseRestoreRequest)
+        -> DatabaseLocation, key(of_database, "database");
 
-    since(Format::V6) {
-        internal Query CheckedStep(CheckedStepRequest) -> CheckedStep, key(of_table, "the step's table");
-        internal Query BeginRead(BeginReadRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
-        internal reads body(2 << 20) Handler FinishRead(FinishReadRequest) -> ReadV3Response;
-    }
-    since(Format::V7) {
-        internal Query GetById(GetByIdRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
-    }
-    since(Format::V6) {
-        internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
-        internal Query AwaitCascade(AwaitCascadeRequest) -> CascadeOutcome, key(of_database, "database");
-        internal Command NoteFiles(NoteFilesRequest) -> Done, key(of_database, "database");
-        internal Query Interests(InterestsRequest) -> Interests, key(of_table, "table");
-        internal Query Fingerprints(FingerprintsRequest) -> Fingerprints, key(of_table, "table");
-    }
+    internal Query BeginRead(BeginReadRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
+    internal reads body(2 << 20) Handler FinishRead(FinishReadRequest) -> ReadResponse;
+    internal Query GetById(GetByIdRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
+    internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
+    internal Query AwaitCascade(AwaitCascadeRequest) -> CascadeOutcome, key(of_database, "database");
+    internal Command NoteFiles(NoteFilesRequest) -> Done, key(of_database, "database");
+    internal Query Interests(InterestsRequest) -> Interests, key(of_table, "table");
+    internal Query Fingerprints(FingerprintsRequest) -> Fingerprints, key(of_table, "table");
 
-    since(Format::V7) {
-        [RestoreStep] internal reads Handler ListOrphans(ListOrphansRequest) -> Orphans;
-        [Grantable, ChangesDefinitions]
-        Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
-        [Grantable, Destroys, Overwrites]
-        Command Import(ImportRequest) -> ImportResponse, key(of_database, "database");
-        internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
-        internal Query FindNearest(FindNearestRequest) -> Nearest, key(of_table, "the step's table");
-        internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
-        internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
-        internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
-        internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
-    }
+    [RestoreStep] internal reads Handler ListOrphans(ListOrphansRequest) -> Orphans;
+    [Grantable, ChangesDefinitions]
+    Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
+    [Grantable, Destroys, Overwrites]
+    Command Import(ImportRequest) -> ImportResponse, key(of_database, "database");
+    internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
+    internal Query FindNearest(FindNearestRequest) -> Nearest, key(of_table, "the step's table");
+    internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
+    internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
+    internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
+    internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
 
-    since(Format::V6) {
-        [Grantable, ChangesDefinitions, Destroys]
-        body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
-        [Grantable, ChecksMigration]
-        Query ReadConversion(ReadConversionRequest) -> ReadConversionResponse, key(of_table, "the table's database");
-        internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
-    }
+    [Grantable, ChangesDefinitions, Destroys]
+    body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
+    [Grantable, ChecksMigration]
+    Query ReadConversion(ReadConversionRequest) -> ReadConversionResponse, key(of_table, "the table's database");
+    internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
 
-    since(Format::V6) {
-        [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
-        internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
-    }
-
-    since(Format::V7) {
-        extends(CreateRequest) Handler CreateV2(CreateV2Request) -> CreateV2Response;
-        extends(UpdateRequest) Handler UpdateV2(UpdateV2Request) -> UpdateV2Response;
-        extends(DeleteRequest) frees Handler DeleteV2(DeleteV2Request) -> DeleteV2Response;
-        extends(BatchRequest) Handler BatchV2(BatchV2Request) -> BatchV2Response;
-        extends(TransactRequest)
-        Command TransactV2(TransactV2Request) -> TransactV2Response, key(of_database, "database");
-    }
+    [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
+    internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
 }
 
-fn table_of_erase(request: &UserEraseRequest) -> String {
-    request.commit.table.clone()
-}
+/// The fields that would widen a call if they counted as left out when they are null or empty.
+const TARGETS: &[(&str, Reason)] =
+    &[("id", BAD_ID), ("if_version", BAD_FIELD), ("where", BAD_QUERY), ("table", BAD_TABLE)];
+/// The fields of a batch whose effect or reply reveals stored values.
+const READ_BY_BATCH: &[&str] =
+    &["writes.increment", "writes.add", "writes.remove", "writes.where", "writes.on", "returning"];
 
 /// The key of the one entity per account that holds the names of its tables.
 fn directory<R>(_: &R) -> String {
@@ -257,6 +202,7 @@ pub const SCAN_ROWS_MAX: i64 = 1_000_000;
 pub const TEXT_BYTES_MAX: usize = 256;
 
 /// A table's name is 1 to 64 letters, digits, `_` and `-`, with a slash after the name of its database if it has one.
+/// The reason is also given if a request needs a table of a database, and names a standalone table.
 pub const BAD_TABLE: Reason = Reason::bad_request("bad_table");
 /// The record is empty, nested deeper than 32, or would be larger than 256 KiB.
 pub const BAD_RECORD: Reason = Reason::bad_request("bad_record");
@@ -264,7 +210,7 @@ pub const BAD_RECORD: Reason = Reason::bad_request("bad_record");
 pub const BAD_ID: Reason = Reason::bad_request("bad_id");
 /// A field must be names joined by dots. A name that is not a plain word goes in backticks.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
-/// A rule is not a valid query, or has a parameter other than `$user`.
+/// A rule is not a valid query, or does not fit the database's schema.
 pub const BAD_RULE: Reason = Reason::bad_request("bad_rule");
 /// The table has no search index or, for a search with `near`, no vectors.
 pub const NO_SEARCH: Reason = Reason::bad_request("no_search");
@@ -286,11 +232,8 @@ pub const NOT_UNIQUE: Reason = Reason::conflict("not_unique");
 pub const SPREAD: Reason = Reason::conflict("spread");
 /// The index that a long query was reading has been dropped. Send the query again.
 pub const INDEX_DROPPED: Reason = Reason::conflict("index_dropped");
-/// The table's read rule changed while an end user's query ran. Send the query again.
+/// The records that a watcher may read have changed while its query ran. The stream handles this itself.
 pub const RULES_CHANGED: Reason = Reason::conflict("rules_changed");
-/// An end user's write to a table with several parts conflicted repeatedly with other writes to the record. Send it
-/// again.
-pub const CONTENDED: Reason = Reason::conflict("contended");
 /// The changes after this version are no longer kept. Read the table, and watch from its current version.
 pub const CHANGES_GONE: Reason = Reason::conflict("changes_gone");
 /// The records that a batch writes would be more than 1 MiB together.
@@ -321,6 +264,7 @@ const PARAMS: Bound = Bound::bytes(0, 128 << 10);
 const FIELD: Bound = Bound::bytes(1, 256);
 const ANY_FIELD: Bound = Bound::bytes(0, 256);
 const FIELDS: Bound = Bound::items(0, 100).each(&FIELD);
+const KEYS: Bound = Bound::items(0, 4).each(&FIELD);
 const ORDER: Bound = Bound::bytes(0, 64);
 /// The handler checks the upper limit, because its error message quotes the number.
 const COUNT: Bound = Bound::range(0, i32::MAX as i64);
@@ -328,26 +272,3 @@ const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const VERSION: Bound = Bound::range(0, i64::MAX);
 const ROWS: Bound = Bound::range(0, ROWS_MAX);
 const SCAN_ROWS: Bound = Bound::range(0, SCAN_ROWS_MAX);
-
-/// Follow the changes of a table, in order, until it is dropped.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct WatchRequest {
-    /// The name of the table. The default is `default`.
-    #[schemars(transform = TABLE.on())]
-    pub table: String,
-    /// Start after this version, which must be one of the table's last 10,000. 0 starts with the next change.
-    #[schemars(transform = VERSION.on())]
-    pub after: i64,
-}
-
-/// One change to a table.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Change {
-    /// The number of the change, counted from 1. It becomes the version of the record.
-    pub version: i64,
-    /// The kind of change: `create`, `update`, `delete` or `truncate`.
-    pub op: String,
-    /// The id of the record. It is empty for `truncate`.
-    pub id: String,
-}

@@ -39,7 +39,7 @@ api_types! {
         /// In a database, the references to follow, as in `Read`. The records that they add are kept current too.
         #[schemars(transform = EXPAND.on())]
         pub expand: Vec<String>,
-        /// The id of the one record to follow. Before edition 2027, `query` is then ignored.
+        /// The id of the one record to follow. It must also match `query`.
         #[schemars(transform = ID.on())]
         pub id: String,
     }

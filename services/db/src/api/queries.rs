@@ -1,4 +1,4 @@
-//! The later versions of `Read`, whose documentation describes the query language.
+//! The requests and responses that read and count records. The documentation of `Read` describes the query language.
 
 use super::*;
 
@@ -9,18 +9,19 @@ api_types! {
     /// `startswith` and `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a
     /// field that is missing, null or of another type does not match, and neither does its negation. `field == null`
     /// matches a null or missing field, and `field is $value` takes a value that may be null. A path through an array
-    /// matches if any item does. A name that is not a plain word goes in backticks or double quotes, as in
+    /// matches if any item does, and `any(lines, sku == 'jam' and n > 2)` if one item meets the whole condition.
+    /// A name that is not a plain word goes in backticks or double quotes, as in
     /// `"first name"`. `instant(field)` compares RFC 3339 strings as points in time, `unaccent(field)` ignores case and
     /// accents, and `length(field)` counts the items of a list.
     ///
     /// In a database, a path follows references, as in `author.name == 'Ann'`. `any(comments.post, likes > 3)` tests
     /// the records that refer to this one, and `count(comments.post)` counts them. A field can be compared with
     /// another, or with `$now`.
-    pub struct ReadV3Request {
+    pub struct ReadRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
-        /// The id of the one record to read, for which `Get` is safer. Before edition 2027, `query` is then ignored.
+        /// The id of the one record to read, for which `Get` is safer. It must also match `query`.
         #[schemars(transform = ID.on())]
         pub id: String,
         /// The condition, such as `age >= 18 and address.city == 'London'`. An empty query matches every record.
@@ -33,9 +34,9 @@ api_types! {
         #[schemars(transform = COUNT.on())]
         pub limit: i32,
         /// Up to four fields to sort by, as in `status, due desc`. `instant(field)` sorts RFC 3339 times, and
-        /// `lower(field)` ignores case. The default is the order of creation. Types sort as null, strings (by their
-        /// first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id. A field can end in
-        /// `nulls first` or `nulls last`, which is the default under edition 2027.
+        /// `lower(field)` ignores case. The default is the order of creation. Types sort as strings (by their
+        /// first 512 bytes), numbers, booleans, arrays and objects. Ties are sorted by id. Records without a value come
+        /// last in both directions, unless the field ends in `nulls first`.
         /// `unaccent(field)` ignores case and accents.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
@@ -60,41 +61,80 @@ api_types! {
         pub expand: Vec<String>,
     }
 
-    /// Read one record by its id, or a page of those that match a query, without getting warnings.
-    pub struct ReadV2Request {
-        /// This has the same meaning as in [`ReadV3Request`].
+    /// A page of records.
+    pub struct ReadResponse {
+        /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
+        pub records: Vec<JsonObject>,
+        /// The version of each record.
+        pub versions: Vec<i64>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+        /// What in the request may not do what was intended, and which expansions lack records.
+        pub warnings: Vec<String>,
+    }
+
+    /// Count the records of a table, or those that match a query.
+    pub struct CountRequest {
+        /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
-        /// This has the same meaning as in [`ReadV3Request`].
-        #[schemars(transform = ID.on())]
-        pub id: String,
-        /// This has the same meaning as in [`ReadV3Request`].
+        /// The condition, written as in `Read`. An empty query matches every record.
         #[schemars(transform = QUERY.on())]
         pub query: String,
-        /// This has the same meaning as in [`ReadV3Request`].
-        #[schemars(transform = COUNT.on())]
-        pub offset: i32,
-        /// This has the same meaning as in [`ReadV3Request`].
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
+
+    /// The result of a count. If the query may not do what was intended, it also has `warnings`, as in `Read`.
+    pub struct CountResponse {
+        /// The number of records.
+        pub count: i32,
+        /// What in the request may not do what was intended.
+        // The field is not in the schema, because every reply would then include it, and programs compare the whole
+        // reply with M3O's `{"count":2}`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        #[schemars(skip)]
+        pub warnings: Vec<String>,
+    }
+
+    /// Run a query and report how its first page was found.
+    pub struct ExplainRequest {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The condition, written as in `Read`. An empty query matches every record.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// This has the same meaning as in `Read`.
         #[schemars(transform = COUNT.on())]
         pub limit: i32,
-        /// This has the same meaning as in [`ReadV3Request`].
+        /// This has the same meaning as in `Read`.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,
-        /// This has the same meaning as in [`ReadV3Request`].
+        /// This has the same meaning as in `Read`.
         #[schemars(transform = ORDER.on())]
         pub order: String,
-        /// This has the same meaning as in [`ReadV3Request`].
-        #[schemars(transform = CURSOR.on())]
-        pub cursor: String,
-        /// This has the same meaning as in [`ReadV3Request`].
-        #[schemars(transform = FIELDS.on())]
-        pub fields: Vec<String>,
-        /// This has the same meaning as in [`ReadV3Request`].
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
-        /// This has the same meaning as in [`ReadV3Request`].
-        #[schemars(transform = EXPAND.on())]
-        pub expand: Vec<String>,
     }
+}
+
+/// The plan, and what it cost.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ExplainResponse {
+    /// The field whose index was read. It is empty if the table was scanned.
+    pub index: String,
+    /// Whether every match had to be found and sorted. Otherwise reading stopped when the page was full.
+    pub sorts: bool,
+    /// The number of rows read.
+    pub examined: i32,
+    /// The number of records on the page.
+    pub returned: i32,
+    /// The number of parts of the table that were queried.
+    pub parts: i32,
 }

@@ -2,10 +2,16 @@
 
 use super::*;
 
+/// The maximum number of values that a lookup may return when a read rule is evaluated.
+pub const LOOKUP_VALUES_MAX: usize = 2000;
+
+/// A lookup of the read rule has more than 2,000 values for this user, or reads more than 10,000 records.
+pub const LOOKUP_TOO_LARGE: Reason = Reason::bad_request("lookup_too_large");
+
 const TRIED: Bound = Bound::items(1, WRITES_MAX).each(&RECORD);
 
 api_types! {
-    /// Set what end users may do with the records of a table. The table is created if it does not exist.
+    /// Set what end users may do with the records of a database's table.
     ///
     /// A rule is a query, written as in `Read`, in which `$user` is the id of the end user, as in `owner == $user`.
     /// `true` allows everybody, `$user != ''` every user who is signed in, and an empty rule nobody. For a caller who
@@ -14,8 +20,8 @@ api_types! {
     ///
     /// To test several fields of one item of an array, write `any(members, id == $user and role == 'owner')`.
     pub struct SetRulesRequest {
-        /// The name of the table. The default is `default`.
-        #[schemars(transform = TABLE.on())]
+        /// The name of the table, such as `shop/orders`.
+        #[schemars(transform = NAMED.on())]
         pub table: String,
         /// The records that an end user may read, count, aggregate, search and watch.
         #[schemars(transform = QUERY.on())]
@@ -37,19 +43,19 @@ api_types! {
         pub warnings: Vec<String>,
     }
 
-    /// Show what end users may do with the records of a table.
+    /// Show what end users may do with the records of a database's table.
     pub struct ReadRulesRequest {
-        /// The name of the table. The default is `default`.
-        #[schemars(transform = TABLE.on())]
+        /// The name of the table, such as `shop/orders`.
+        #[schemars(transform = NAMED.on())]
         pub table: String,
     }
 
     /// Test whether a rule admits records for a given user. Nothing is written.
     ///
-    /// The rule need not be stored, so it can be tried before it is set. In a database it can use `$user.email` and the
+    /// The rule need not be stored, so it can be tried before it is set. It can use `$user.email` and the database's
     /// lookups, which are read from the current records.
     pub struct TryRuleRequest {
-        /// The name of the table.
+        /// The name of the table, such as `shop/orders`.
         #[schemars(transform = NAMED.on())]
         pub table: String,
         /// The rule. An empty rule admits nothing.
@@ -72,7 +78,7 @@ api_types! {
     pub struct TryRuleResponse {
         /// Whether the rule admits each record, in the order of the request.
         pub allowed: Vec<bool>,
-        /// The names and types in the request that do not fit the database's schema.
+        /// What in the request may not do what was intended.
         pub warnings: Vec<String>,
     }
 

@@ -1,9 +1,8 @@
-//! The requests and responses of full-text search.
+//! The requests and responses of searches by words and by meaning.
 
 use super::*;
 
 const SEARCHED_FIELDS: Bound = Bound::items(0, 16).each(&FIELD);
-const WORDS: Bound = Bound::bytes(1, TEXT_BYTES_MAX);
 
 api_types! {
     /// Choose the fields in which `Search` looks for words. The table is created if it does not exist.
@@ -21,45 +20,6 @@ api_types! {
 
     /// `Search` uses these fields from now on.
     pub struct ConfigureSearchResponse {}
-
-    /// Find the records that contain all the given words, the best match first.
-    pub struct SearchRequest {
-        /// The name of the table. The default is `default`.
-        #[schemars(transform = TABLE.on())]
-        pub table: String,
-        /// The words to find. Case and accents are ignored, and `sun*` finds every word that starts with `sun`.
-        #[schemars(transform = WORDS.on())]
-        pub text: String,
-        /// A further condition, written as in `Read`.
-        #[schemars(transform = QUERY.on())]
-        pub query: String,
-        /// The values of the `$name` parameters in `query`.
-        #[schemars(transform = PARAMS.on())]
-        pub params: JsonObject,
-        /// The page size, at most 1,000. The default is 25. A page also ends at 4 MiB.
-        #[schemars(transform = COUNT.on())]
-        pub limit: i32,
-        /// The cursor of the previous page, to continue after it.
-        #[schemars(transform = CURSOR.on())]
-        pub cursor: String,
-        /// The fields to return besides the id. The default is all fields.
-        #[schemars(transform = FIELDS.on())]
-        pub fields: Vec<String>,
-    }
-
-    /// A page of the records that were found.
-    pub struct SearchResponse {
-        /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
-        pub records: Vec<JsonObject>,
-        /// The version of each record.
-        pub versions: Vec<i64>,
-        /// The number of records on all pages.
-        pub total: i32,
-        /// The cursor for the next page. It is empty on the last page.
-        pub cursor: String,
-        /// The names and types in the request that do not fit the database's schema.
-        pub warnings: Vec<String>,
-    }
 }
 
 /// The most dimensions of a vector.
@@ -74,18 +34,18 @@ pub const TOO_MANY_VECTORS: Reason = Reason::bad_request("too_many_vectors");
 /// The model could not embed an end user's text. The account's request log shows why.
 pub const MODEL_UNAVAILABLE: Reason = Reason::unavailable("model_unavailable");
 
-const ANY_WORDS: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
+const WORDS: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
 const NEAR: Bound = Bound::bytes(0, 128 << 10);
 
 api_types! {
     /// Find records by their words or by their meaning, the best match first.
-    pub struct SearchV2Request {
+    pub struct SearchRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
         /// The words to find. Case and accents are ignored, and `sun*` finds every word that starts with `sun`. Give
         /// either this or `near`.
-        #[schemars(transform = ANY_WORDS.on())]
+        #[schemars(transform = WORDS.on())]
         pub text: String,
         /// A further condition, written as in `Read`.
         #[schemars(transform = QUERY.on())]
@@ -109,7 +69,7 @@ api_types! {
     }
 
     /// A page of the records that were found.
-    pub struct SearchV2Response {
+    pub struct SearchResponse {
         /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
         pub records: Vec<JsonObject>,
         /// The version of each record.
@@ -118,7 +78,7 @@ api_types! {
         pub total: i32,
         /// The cursor for the next page. It is empty on the last page.
         pub cursor: String,
-        /// What in the request does not fit the database's schema, and why records lack their vector.
+        /// What in the request may not do what was intended, and why records lack their vector.
         pub warnings: Vec<String>,
         /// With `near`, the cosine of each record, from -1 to 1.
         pub scores: Vec<f64>,

@@ -56,19 +56,26 @@ pub struct DropTableRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DropTableResponse {}
 
-/// Index a field, so that filtering and sorting by it need not read the whole table.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct CreateIndexRequest {
-    /// The name of the table. The default is `default`.
-    #[schemars(transform = TABLE.on())]
-    pub table: String,
-    /// The field to index, such as `email`, `address.city` or `instant(created)`.
-    #[schemars(transform = FIELD.on())]
-    pub field: String,
-    /// Whether to refuse two records with the same value. Null, missing values and paths through arrays are exempt. A
-    /// table with a unique index is never split into several parts.
-    pub unique: bool,
+api_types! {
+    /// Index fields, so that filtering and sorting by them need not read the whole table.
+    ///
+    /// Repeating the call for an index that exists changes nothing.
+    pub struct CreateIndexRequest {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The field to index, such as `email`, `address.city`, `instant(created)`, `lower(email)` or `items(tags)`.
+        #[schemars(transform = ANY_FIELD.on())]
+        pub field: String,
+        /// Whether to refuse two records with the same values. A record is exempt if an indexed field is null or
+        /// missing, or if its path passes through an array. A table with a unique index is never split into several
+        /// parts.
+        pub unique: bool,
+        /// Up to four fields, in place of `field`. Put those that queries compare with `==` first, and those that they
+        /// sort by last. A field can end in ` desc`. The index's name is the fields joined by commas.
+        #[schemars(transform = KEYS.on())]
+        pub fields: Vec<String>,
+    }
 }
 
 /// The index exists or is being built.

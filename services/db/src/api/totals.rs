@@ -1,11 +1,16 @@
-//! The version of `Aggregate` whose average, minimum and maximum can be null.
+//! The request and response of `Aggregate`.
 
-use super::indexes::KEYS;
 use super::*;
+
+/// The maximum number of groups that `Aggregate` returns.
+pub const GROUPS_MAX: usize = 1000;
+
+/// There are more than 1,000 groups, or their keys are more than 1 MiB together.
+pub const TOO_MANY_GROUPS: Reason = Reason::bad_request("too_many_groups");
 
 api_types! {
     /// Compute the sum, average, minimum and maximum of a field, in total and for each group of records.
-    pub struct AggregateV4Request {
+    pub struct AggregateRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
@@ -27,7 +32,7 @@ api_types! {
     }
 
     /// The totals of the records that have the same values in the fields of `group_by`.
-    pub struct GroupV2 {
+    pub struct Group {
         /// The value of each of those fields.
         pub key: JsonObject,
         /// The number of records.
@@ -48,9 +53,8 @@ api_types! {
         pub max_text: Option<String>,
     }
 
-    /// The totals, computed with doubles. If no number was found, `avg`, `min` and `max` are null under edition 2027,
-    /// and otherwise 0.
-    pub struct AggregateV4Response {
+    /// The totals, computed with doubles. If no number was found, `avg`, `min` and `max` are null.
+    pub struct AggregateResponse {
         /// How many numbers were found.
         pub count: i32,
         /// The sum of the numbers.
@@ -61,13 +65,13 @@ api_types! {
         pub min: Option<f64>,
         /// The largest number.
         pub max: Option<f64>,
-        /// The groups, sorted by their keys. The list is empty without `group_by`.
-        pub groups: Vec<GroupV2>,
+        /// The groups, sorted by their keys with null last. The list is empty without `group_by`.
+        pub groups: Vec<Group>,
         /// The first of the values that are text, up to 256 bytes of it. It is null if there are none.
         pub min_text: Option<String>,
         /// The last of the values that are text, likewise.
         pub max_text: Option<String>,
-        /// The names and types in the request that do not fit the database's schema.
+        /// What in the request may not do what was intended.
         pub warnings: Vec<String>,
     }
 }

@@ -22,49 +22,24 @@ api_types! {
     /// Write to several tables of a database in one commit, provided that what was read has not changed.
     ///
     /// The checks run first, and then the writes in order. Either all writes are made or none is, and transactions
-    /// are serializable.
+    /// are serializable. Unique indexes and references are checked after the last write.
     pub struct TransactRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
         pub database: String,
         /// The writes. Each sees the ones before it, and several may be to the same record.
         #[schemars(transform = STEPS.on())]
-        pub writes: Vec<TableWrite>,
+        pub writes: Vec<Write>,
         /// The reads that must still give the same result. Otherwise the call fails with `conflict`.
         #[schemars(transform = STEPS.on())]
         pub checks: Vec<Check>,
         /// Whether a migration makes this call, so that it passes the hold of an earlier one. It is ignored for end users.
         pub migration: bool,
-    }
-
-    /// One write of a transaction.
-    pub struct TableWrite {
-        /// The kind of write.
-        pub op: Op,
-        /// The name of the table, with or without the database's name as a prefix.
-        #[schemars(transform = NAMED.on())]
-        pub table: String,
-        /// The id. The default is the field `id` of `record`, or else, for `create`, a new UUID.
-        #[schemars(transform = ID.on())]
-        pub id: String,
-        /// The new record, or the fields to change.
-        #[schemars(transform = RECORD.on())]
-        pub record: JsonObject,
-        /// The top-level fields to remove, unless `record` sets them.
-        #[schemars(transform = FIELDS.on())]
-        pub unset: Vec<String>,
-        /// If this is not 0, the write happens only if the record has this version.
-        #[schemars(transform = VERSION.on())]
-        pub if_version: i64,
-        /// The numbers to add to top-level fields. A missing or null field counts as 0.
-        #[schemars(transform = RECORD.on())]
-        pub increment: JsonObject,
-        /// For each top-level list field, the values to append. Values that the list already has are skipped.
-        #[schemars(transform = RECORD.on())]
-        pub add: JsonObject,
-        /// For each top-level list field, the values to remove. They are removed before `add` is applied.
-        #[schemars(transform = RECORD.on())]
-        pub remove: JsonObject,
+        /// Whether the reply has the stored records.
+        pub returning: bool,
+        /// Whether this is an import, whose records keep their own `created_at` and `updated_at`. It is ignored for
+        /// end users.
+        pub keep_stamps: bool,
     }
 
     /// A read that must still give the same result when the transaction commits. Give a record's `id` and `version`, a
@@ -117,5 +92,9 @@ api_types! {
         pub ids: Vec<String>,
         /// The version of each write. It is 0 where there was nothing to delete.
         pub versions: Vec<i64>,
+        /// With `returning`, each write's record as it is stored now or, for a deletion, as it was. It is null if there
+        /// is none.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub records: Option<Vec<Option<JsonObject>>>,
     }
 }

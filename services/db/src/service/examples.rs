@@ -17,12 +17,12 @@ fn params(name: &str, value: impl Into<serde_json::Value>) -> JsonObject {
 
 pub fn of_records(service: Service) -> Service {
     let new = |record| Write { record, ..Default::default() };
-    let item = |op: &str| ChangeV2::default().op(op.into()).table_id("f6b0565d596e0512".into());
+    let item = |op: &str| Change::default().op(op.into()).table_id("f6b0565d596e0512".into());
     service
         .example(
             "Store a record",
             CreateRequest { table: table(), record: user("1", "Jane", 42), ..Default::default() },
-            CreateResponse { id: "1".into(), version: 1 },
+            CreateResponse { id: "1".into(), version: 1, record: None },
         )
         .example(
             "Change one field of a record",
@@ -32,12 +32,12 @@ pub fn of_records(service: Service) -> Service {
                 record: [("age".into(), Json(43.into()))].into(),
                 ..Default::default()
             },
-            UpdateResponse { version: 2 },
+            UpdateResponse::default().version(2),
         )
         .example(
             "Store two records at once",
-            BatchRequest { table: table(), writes: vec![new(user("2", "Joe", 17)), new(user("3", "Ann", 30))] },
-            BatchResponse { ids: vec!["2".into(), "3".into()], versions: vec![3, 4] },
+            BatchRequest::default().table(table()).writes(vec![new(user("2", "Joe", 17)), new(user("3", "Ann", 30))]),
+            BatchResponse { ids: vec!["2".into(), "3".into()], versions: vec![3, 4], records: None },
         )
         .example(
             "Read the adults, sorted by name",
@@ -45,7 +45,7 @@ pub fn of_records(service: Service) -> Service {
             ReadResponse {
                 records: vec![user("3", "Ann", 30), user("1", "Jane", 43)],
                 versions: vec![4, 2],
-                cursor: String::new(),
+                ..Default::default()
             },
         )
         .example(
@@ -55,80 +55,69 @@ pub fn of_records(service: Service) -> Service {
         )
         .example(
             "Summarise the records that match",
-            AggregateV4Request::default().table(table()).field("age".into()).query("age >= 18".into()),
-            AggregateV4Response::default().count(2).sum(73.0).avg(Some(36.5)).min(Some(30.0)).max(Some(43.0)),
+            AggregateRequest::default().table(table()).field("age".into()).query("age >= 18".into()),
+            AggregateResponse::default().count(2).sum(73.0).avg(Some(36.5)).min(Some(30.0)).max(Some(43.0)),
         )
-        .example("Count all records", CountRequest { table: table(), ..Default::default() }, CountResponse { count: 3 })
         .example(
-            "Summarise a numeric field",
-            AggregateRequest { table: table(), field: "age".into(), ..Default::default() },
-            AggregateResponse { count: 3, sum: 90.0, avg: 30.0, min: 17.0, max: 43.0 },
+            "Count all records",
+            CountRequest { table: table(), ..Default::default() },
+            CountResponse::default().count(3),
         )
         .example(
             "Find a record by a value that a user typed",
-            ReadV2Request::default().table(table()).query("name == $name".into()).params(params("name", "Ann")),
-            ReadResponse { records: vec![user("3", "Ann", 30)], versions: vec![4], cursor: String::new() },
+            ReadRequest::default().table(table()).query("name == $name".into()).params(params("name", "Ann")),
+            ReadResponse { records: vec![user("3", "Ann", 30)], versions: vec![4], ..Default::default() },
         )
         .example(
             "Count the records that match a list of values",
-            CountV2Request::default().table(table()).query("age in $ages".into()).params(params("ages", [17, 30])),
-            CountResponse { count: 2 },
+            CountRequest::default().table(table()).query("age in $ages".into()).params(params("ages", [17, 30])),
+            CountResponse::default().count(2),
         )
         .example(
-            "Sort the records without a value last",
-            ReadV3Request::default().table(table()).order_by("age desc nulls last".into()).query("age > 18".into()),
-            ReadV3Response::default().records(vec![user("1", "Jane", 43), user("3", "Ann", 30)]).versions(vec![2, 4]),
+            "Sort by a field in descending order",
+            ReadRequest::default().table(table()).order_by("age desc".into()).query("age > 18".into()),
+            ReadResponse::default().records(vec![user("1", "Jane", 43), user("3", "Ann", 30)]).versions(vec![2, 4]),
         )
         .example(
             "Count the records that lack a field",
-            CountV3Request::default().table(table()).query("email == null".into()),
-            CountV3Response::default().count(3),
-        )
-        .example(
-            "Summarise the ages that are at least a given minimum",
-            AggregateV2Request {
-                table: table(),
-                query: "age >= $min".into(),
-                field: "age".into(),
-                params: params("min", 18),
-            },
-            AggregateResponse { count: 2, sum: 73.0, avg: 36.5, min: 30.0, max: 43.0 },
+            CountRequest::default().table(table()).query("email == null".into()),
+            CountResponse::default().count(3),
         )
         .example(
             "Count the records of each name, and summarise their ages",
-            AggregateV3Request::default()
+            AggregateRequest::default()
                 .table(table())
                 .query("age > 40".into())
                 .field("age".into())
                 .group_by(vec!["name".into()]),
-            AggregateV3Response {
+            AggregateResponse {
                 count: 1,
                 sum: 43.0,
-                avg: 43.0,
-                min: 43.0,
-                max: 43.0,
+                avg: Some(43.0),
+                min: Some(43.0),
+                max: Some(43.0),
                 groups: vec![Group {
                     key: params("name", "Jane"),
                     records: 1,
                     count: 1,
                     sum: 43.0,
-                    avg: 43.0,
-                    min: 43.0,
-                    max: 43.0,
+                    avg: Some(43.0),
+                    min: Some(43.0),
+                    max: Some(43.0),
                     ..Default::default()
                 }],
                 ..Default::default()
             },
         )
-        .example("Delete a record", DeleteRequest { table: table(), id: "2".into(), if_version: 0 }, DeleteResponse {})
+        .example("Delete a record", DeleteRequest::default().table(table()).id("2".into()), DeleteResponse::default())
         .stream_example(
             "Follow the changes after a version",
-            WatchRequest { table: table(), after: 4 },
-            vec![Change { version: 5, op: "delete".into(), id: "2".into() }],
+            WatchRequest::default().table(table()).after(4),
+            vec![item("delete").version(5).id("2".into())],
         )
         .stream_example(
             "Get the records that match a query, and then their changes",
-            WatchV2Request::default().table(table()).query("age > 40".into()).existing(true),
+            WatchRequest::default().table(table()).query("age > 40".into()).existing(true),
             vec![
                 item("truncate"),
                 item("create").id("1".into()).record(user("1", "Jane", 43)).record_version(2),
@@ -138,7 +127,7 @@ pub fn of_records(service: Service) -> Service {
         .stream_example(
             "Keep a list of the 20 oldest people current",
             WatchPageRequest::default().table(table()).order_by("age desc".into()).limit(20).query("age > 40".into()),
-            vec![ReadV3Response::default().records(vec![user("1", "Jane", 43)]).versions(vec![2])],
+            vec![ReadResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2])],
         )
 }
 
@@ -147,17 +136,12 @@ pub fn of_tables(service: Service) -> Service {
     service
         .example(
             "Index a field",
-            CreateIndexRequest { table: table(), field: "age".into(), unique: false },
+            CreateIndexRequest::default().table(table()).field("age".into()),
             CreateIndexResponse { ready: true },
         )
         .example(
             "See that a query uses the index",
             ExplainRequest { table: table(), query: "age == 43".into(), ..Default::default() },
-            ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
-        )
-        .example(
-            "Explain a query that has a parameter",
-            ExplainV2Request::default().table(table()).query("age == $age".into()).params(params("age", 43)),
             ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
         )
         .example(
@@ -181,7 +165,7 @@ pub fn of_tables(service: Service) -> Service {
         .example("Drop the index", DropIndexRequest { table: table(), field: "age".into() }, DropIndexResponse {})
         .example(
             "Index two fields, to filter by the first and sort by the second",
-            CreateIndexV2Request::default().table(table()).fields(vec!["name".into(), "age".into()]),
+            CreateIndexRequest::default().table(table()).fields(vec!["name".into(), "age".into()]),
             CreateIndexResponse { ready: true },
         )
         .example(
@@ -196,18 +180,8 @@ pub fn of_tables(service: Service) -> Service {
         )
         .example(
             "Find the records that have a word and meet a condition",
-            SearchV2Request::default().table(table()).text("jane".into()).query("age > 40".into()),
-            SearchV2Response::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
-        )
-        .example(
-            "Let users read every record, and change the one that has their id",
-            SetRulesRequest::default().table(table()).read("$user != ''".into()).update("id == $user".into()),
-            SetRulesResponse::default(),
-        )
-        .example(
-            "Show the rules",
-            ReadRulesRequest::default().table(table()),
-            Rules::default().read("$user != ''".into()).update("id == $user".into()),
+            SearchRequest::default().table(table()).text("jane".into()).query("age > 40".into()),
+            SearchResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
         )
         .example("Empty the table", TruncateRequest { table: table() }, TruncateResponse {})
         .example("Rename the table", RenameTableRequest { from: table(), to: "people".into() }, RenameTableResponse {})

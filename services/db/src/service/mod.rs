@@ -16,16 +16,14 @@ pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
-use handlers::{
-    earlier, extended_writes, get, groups, indexes, live_page, near, reads, rules, search, user_writes, writes,
-};
+use handlers::{get, groups, indexes, live_page, near, reads, rules, search, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
 use service_support_guest::rates;
 use table::{directory, head, history, jump, part};
-use write::{checked, commit};
+use write::commit;
 
 const READ_ERRORS: &[Reason] = &[
     BAD_ORDER,
@@ -37,7 +35,6 @@ const READ_ERRORS: &[Reason] = &[
     NEEDS_INDEX,
     INDEX_DROPPED,
     NOT_ALLOWED,
-    RULES_CHANGED,
     NO_TABLE,
     NO_DATABASE,
     RESTORING,
@@ -52,7 +49,6 @@ const GET_ERRORS: &[Reason] = &[
     NOT_FOUND,
     NEEDS_INDEX,
     NOT_ALLOWED,
-    RULES_CHANGED,
     NO_TABLE,
     NO_DATABASE,
     RESTORING,
@@ -65,7 +61,6 @@ const COUNT_ERRORS: &[Reason] = &[
     NEEDS_INDEX,
     INDEX_DROPPED,
     NOT_ALLOWED,
-    RULES_CHANGED,
     NO_TABLE,
     NO_DATABASE,
     RESTORING,
@@ -79,21 +74,6 @@ const AGGREGATE_ERRORS: &[Reason] = &[
     INDEX_DROPPED,
     OVERFLOW,
     NOT_ALLOWED,
-    RULES_CHANGED,
-    NO_TABLE,
-    NO_DATABASE,
-    RESTORING,
-    LOOKUP_TOO_LARGE,
-];
-const GROUP_ERRORS: &[Reason] = &[
-    BAD_PATH,
-    BAD_QUERY,
-    BAD_TABLE,
-    NEEDS_INDEX,
-    INDEX_DROPPED,
-    OVERFLOW,
-    NOT_ALLOWED,
-    RULES_CHANGED,
     TOO_MANY_GROUPS,
     LOOKUP_TOO_LARGE,
     NO_TABLE,
@@ -113,7 +93,6 @@ const SEARCH_ERRORS: &[Reason] = &[
     NEEDS_INDEX,
     INDEX_DROPPED,
     NOT_ALLOWED,
-    RULES_CHANGED,
     NO_DATABASE,
     RESTORING,
     LOOKUP_TOO_LARGE,
@@ -148,41 +127,30 @@ pub fn service() -> Service {
         .table(&history::PAST)
         .table(&history::REPLACED)
         .table(&postings::INDEXED)
-        .handler(writes::create)
-        .handler(reads::read)
-        .handler(writes::update)
-        .handler(writes::delete)
+        .handler(|cx, req| writes::create(cx, None, req))
+        .handler(|cx, req| reads::read(cx, None, req))
+        .handler(|cx, req| writes::update(cx, None, req))
+        .handler(|cx, req| writes::delete(cx, None, req))
         .handler(writes::truncate)
-        .handler(reads::count)
+        .handler(|cx, req| reads::count(cx, None, req))
         .command(directory::rename_table)
         .query(directory::list_tables)
         .command(routing::drop_table)
-        .handler(writes::batch)
-        .handler(reads::aggregate)
+        .handler(|cx, req| writes::batch(cx, None, req))
+        .handler(|cx, req| groups::aggregate(cx, None, req))
         .handler(reads::explain)
         .handler(indexes::create_index)
         .handler(indexes::drop_index)
         .handler(writes::configure_table)
         .handler(reads::describe_table)
-        .stream(reads::watch)
+        .stream(|cx, req, out| watch::watch(cx, None, req, out))
         .handler(rules::set_rules)
         .handler(rules::read_rules)
         .handler(search::configure_search)
-        .handler(search::search)
-        .handler(reads::read_v2)
-        .handler(reads::count_v2)
-        .handler(reads::aggregate_v2)
-        .handler(reads::explain_v2)
-        .stream(watch::watch)
-        .handler(groups::aggregate)
-        .handler(indexes::create_index_v2)
-        .handler(reads::read_v3)
-        .handler(reads::count_v3)
-        .stream(live_page::watch)
+        .handler(|cx, req| search::search(cx, None, req))
+        .stream(|cx, req, out| live_page::watch(cx, None, req, out))
         .query(database::expanded::expanded)
-        .handler(groups::aggregate_v4)
-        .handler(search::search_v2)
-        .handler(get::get)
+        .handler(|cx, req| get::get(cx, None, req))
         .command(directory::open)
         .command(directory::pin)
         .query(directory::find)
@@ -197,26 +165,20 @@ pub fn service() -> Service {
         .command(|tx, req| by_kind(tx, req, head::add_index, routing::add_index))
         .command(|tx, req| by_kind(tx, req, head::end_index, routing::end_index))
         .command(|tx, req| by_kind(tx, req, head::limit, routing::limit))
-        .query(|view, req| routing::query(view, req, head::changes))
         .command(part::store)
         .command(part::remove)
         .command(head::end)
         .command(|tx, req| routing::timer(tx, req, database::schema_change::build_indexes))
         .query(|view, req| routing::query(view, req, head::look))
-        .query(|view, req| by_kind(view, req, access::reads::step, database::reads::step))
         .query(directory::await_table)
         .query(|view, req| routing::query(view, req, head::inspect))
         .query(|view, req| by_kind(view, req, feed::feed, database::reads::feed))
         .command(|tx, req| routing::command(tx, req, history::retain))
-        .query(|view, req| by_kind(view, req, access::reads::bound_step, database::reads::bound_step))
+        .query(|view, req| by_kind(view, req, query::standalone::step, database::reads::step))
         .query(feed::effects)
-        .command(checked::judge)
         .command(history::keep)
         .command(|tx, req| routing::timer(tx, req, part::index_words))
-        .command(access::rules::store_rules)
         .command(head::set_search)
-        .command(checked::user_commit)
-        .command(checked::user_erase)
         .refuses::<CreateRequest>(&[
             BAD_RECORD,
             BAD_VECTOR,
@@ -236,8 +198,6 @@ pub fn service() -> Service {
             TRANSACTION_TOO_LARGE,
         ])
         .refuses::<ReadRequest>(READ_ERRORS)
-        .refuses::<ReadV2Request>(READ_ERRORS)
-        .refuses::<ReadV3Request>(READ_ERRORS)
         .refuses::<GetRequest>(GET_ERRORS)
         .refuses::<WatchPageRequest>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[
@@ -251,7 +211,6 @@ pub fn service() -> Service {
             FULL,
             NOT_UNIQUE,
             NOT_ALLOWED,
-            CONTENDED,
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
@@ -260,13 +219,16 @@ pub fn service() -> Service {
             PROTECTED_FIELD,
             MISSING_REFERENCE,
             TRANSACTION_TOO_LARGE,
+            CONDITION_FAILED,
+            BAD_QUERY,
+            LOOKUP_TOO_LARGE,
+            BAD_PATH,
         ])
         .refuses::<DeleteRequest>(&[
             BAD_ID,
             BAD_TABLE,
             OTHER_VERSION,
             NOT_ALLOWED,
-            CONTENDED,
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
@@ -275,11 +237,12 @@ pub fn service() -> Service {
             STILL_REFERENCED,
             FULL,
             TRANSACTION_TOO_LARGE,
+            CONDITION_FAILED,
+            BAD_QUERY,
+            LOOKUP_TOO_LARGE,
         ])
         .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, MIGRATING, TABLE_IN_USE])
         .refuses::<CountRequest>(COUNT_ERRORS)
-        .refuses::<CountV2Request>(COUNT_ERRORS)
-        .refuses::<CountV3Request>(COUNT_ERRORS)
         .refuses::<RenameTableRequest>(&[BAD_TABLE, NO_TABLE, ALREADY_EXISTS])
         .refuses::<DropTableRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])
         .refuses::<BatchRequest>(&[
@@ -294,7 +257,6 @@ pub fn service() -> Service {
             NOT_UNIQUE,
             BATCH_TOO_LARGE,
             NOT_ALLOWED,
-            CONTENDED,
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
@@ -304,15 +266,14 @@ pub fn service() -> Service {
             MISSING_REFERENCE,
             TRANSACTION_TOO_LARGE,
             STILL_REFERENCED,
+            CONDITION_FAILED,
+            BAD_QUERY,
+            LOOKUP_TOO_LARGE,
+            BAD_PATH,
         ])
         .refuses::<AggregateRequest>(AGGREGATE_ERRORS)
-        .refuses::<AggregateV2Request>(AGGREGATE_ERRORS)
-        .refuses::<AggregateV3Request>(GROUP_ERRORS)
-        .refuses::<AggregateV4Request>(GROUP_ERRORS)
         .refuses::<ExplainRequest>(EXPLAIN_ERRORS)
-        .refuses::<ExplainV2Request>(EXPLAIN_ERRORS)
         .refuses::<CreateIndexRequest>(INDEX_ERRORS)
-        .refuses::<CreateIndexV2Request>(INDEX_ERRORS)
         .refuses::<DropIndexRequest>(&[
             BAD_TABLE,
             NO_TABLE,
@@ -324,8 +285,7 @@ pub fn service() -> Service {
         ])
         .refuses::<ConfigureTableRequest>(&[BAD_TABLE, FULL, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<DescribeTableRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
-        .refuses::<WatchRequest>(&[BAD_TABLE, NO_TABLE, CHANGES_GONE, NO_DATABASE, RESTORING])
-        .refuses::<WatchV2Request>(&[
+        .refuses::<WatchRequest>(&[
             BAD_TABLE,
             BAD_QUERY,
             NEEDS_INDEX,
@@ -336,13 +296,12 @@ pub fn service() -> Service {
             RESTORING,
             LOOKUP_TOO_LARGE,
         ])
-        .refuses::<SetRulesRequest>(&[BAD_RULE, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING])
+        .refuses::<SetRulesRequest>(&[BAD_RULE, BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<ReadRulesRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
-        .refuses::<SearchRequest>(SEARCH_ERRORS)
-        .refuses::<SearchV2Request>([SEARCH_ERRORS, NEAR_ERRORS].concat().leak());
+        .refuses::<SearchRequest>([SEARCH_ERRORS, NEAR_ERRORS].concat().leak());
     let service = rates::declare::<near::Db>(open_to_end_users(audited(table::losses::reconcile(service))));
-    extended_writes::register(sql::register(database::register(examples::of_tables(examples::of_records(service)))))
+    sql::register(database::register(examples::of_tables(examples::of_records(service))))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.
@@ -361,20 +320,15 @@ fn audited(service: Service) -> Service {
 /// A table's rules decide who may do what, so these endpoints admit callers who are not signed in.
 fn open_to_end_users(service: Service) -> Service {
     service
-        .user_handler(Audience::Anybody, user_writes::create)
-        .user_handler(Audience::Anybody, user_writes::update)
-        .user_handler(Audience::Anybody, user_writes::delete)
-        .user_handler(Audience::Anybody, user_writes::batch)
-        .user_handler(Audience::Anybody, reads::user_read)
-        .user_handler(Audience::Anybody, reads::user_count)
-        .user_handler(Audience::Anybody, groups::user_aggregate)
-        .user_handler(Audience::Anybody, groups::user_aggregate_v4)
-        .user_handler(Audience::Anybody, get::user_get)
-        .handler(earlier::user_aggregate)
-        .handler(earlier::user_read)
-        .handler(earlier::user_count)
-        .user_handler(Audience::Anybody, search::user_search)
-        .user_handler(Audience::Anybody, search::user_search_v2)
-        .user_stream(Audience::Anybody, watch::user_watch)
-        .user_stream(Audience::Anybody, live_page::user_watch)
+        .user_handler(Audience::Anybody, |cx, user, req| writes::create(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| writes::update(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| writes::delete(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| writes::batch(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| reads::read(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| reads::count(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| groups::aggregate(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| get::get(cx, Some(user), req))
+        .user_handler(Audience::Anybody, |cx, user, req| search::search(cx, Some(user), req))
+        .user_stream(Audience::Anybody, |cx, user, req, out| watch::watch(cx, Some(user), req, out))
+        .user_stream(Audience::Anybody, |cx, user, req, out| live_page::watch(cx, Some(user), req, out))
 }

@@ -7,7 +7,7 @@ use sdk::end_user::NOT_ALLOWED;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-const SEEDS: u64 = 24;
+const SEEDS: u64 = 32;
 const STEPS: usize = 60;
 /// The last caller is not signed in.
 const USERS: [&str; 3] = ["ann", "bob", ""];
@@ -48,8 +48,10 @@ const QUERIES: &[Condition] = &[
     ("owner == $who or public == true", |_, record| record["owner"] == "bob" || record["public"] == true),
 ];
 
-fn params() -> Value {
-    json!({"user": "bob", "who": "bob"})
+/// Returns the parameters that a query uses. One that is named `user` must not replace the caller's id.
+fn params(query: &str) -> Value {
+    let used = ["user", "who"].into_iter().filter(|name| query.contains(&format!("${name}")));
+    Value::from_iter(used.map(|name| (name, "bob")))
 }
 
 /// A client that keeps the result of a query in a map.
@@ -58,7 +60,7 @@ struct Client {
     user: &'static str,
     query: usize,
     map: Records,
-    last: ChangeV2,
+    last: Change,
     /// The ids that the user could read at some time since the client last had the newest version.
     may_know: BTreeSet<String>,
 }
@@ -92,7 +94,7 @@ impl Model {
         self.rules = [(); 4].map(|()| self.pick(RULES));
         let [read, create, update, delete] = self.rules.map(|rule| rule.0);
         let rules = json!({"read": read, "create": create, "update": update, "delete": delete});
-        sandbox.ask::<SetRulesRequest>(rules).unwrap();
+        sandbox.ask::<SetRulesRequest>(of_ruled(rules)).unwrap();
     }
 
     fn random_write(&mut self, id: String) -> Value {
@@ -143,7 +145,7 @@ impl Model {
         let single = json!({"id": first["record"]["id"], "record": first["record"], "unset": first["unset"],
             "upsert": first["op"] == "upsert"});
         let answer = match (user, writes.len(), first["op"].as_str().unwrap()) {
-            (None, ..) => sandbox.ask::<BatchRequest>(json!({"writes": writes})).map(drop),
+            (None, ..) => sandbox.ask::<BatchRequest>(of_ruled(json!({"writes": writes}))).map(drop),
             (Some(user), 1, "create") => as_user::<CreateRequest>(sandbox, user, single).map(drop),
             (Some(user), 1, "delete") => as_user::<DeleteRequest>(sandbox, user, single).map(drop),
             (Some(user), 1, _) => as_user::<UpdateRequest>(sandbox, user, single).map(drop),
@@ -161,7 +163,7 @@ impl Model {
         match self.below(40) {
             0..2 => self.set_rules(sandbox),
             2 => {
-                sandbox.call(TruncateRequest::default()).unwrap();
+                sandbox.call(TruncateRequest { table: RULED.into() }).unwrap();
                 self.records.clear();
             }
             3 => sandbox.advance(history::KEPT_FOR),
@@ -180,19 +182,19 @@ impl Model {
 
     fn read(&mut self, sandbox: &Sandbox) {
         let (user, query, id) = (self.pick(&USERS), self.pick(QUERIES), self.below(12).to_string());
-        let mut request = json!({"query": query.0, "params": params(), "field": "n", "text": "fox r*"});
+        let mut request = json!({"query": query.0, "params": params(query.0), "field": "n", "text": "fox r*"});
         if self.rules[0].0.is_empty() {
             let refusals = [
-                as_user::<ReadV2Request>(sandbox, user, request.clone()).unwrap_err(),
-                as_user::<CountV2Request>(sandbox, user, request.clone()).unwrap_err(),
-                as_user::<AggregateV3Request>(sandbox, user, request.clone()).unwrap_err(),
+                as_user::<ReadRequest>(sandbox, user, request.clone()).unwrap_err(),
+                as_user::<CountRequest>(sandbox, user, request.clone()).unwrap_err(),
+                as_user::<AggregateRequest>(sandbox, user, request.clone()).unwrap_err(),
                 as_user::<SearchRequest>(sandbox, user, request).unwrap_err(),
             ];
             return assert!(refusals.iter().all(|error| error.is(&NOT_ALLOWED)));
         }
         let mut visible: Vec<_> = self.visible(user, query).into_values().collect();
-        let count = as_user::<CountV2Request>(sandbox, user, request.clone()).unwrap().count;
-        let totals = as_user::<AggregateV3Request>(sandbox, user, request.clone()).unwrap();
+        let count = as_user::<CountRequest>(sandbox, user, request.clone()).unwrap().count;
+        let totals = as_user::<AggregateRequest>(sandbox, user, request.clone()).unwrap();
         assert_eq!((count as usize, totals.sum as i64), (visible.len(), visible.iter().map(n).sum()));
 
         let found = as_user::<SearchRequest>(sandbox, user, request.clone()).unwrap();
@@ -200,14 +202,14 @@ impl Model {
         assert_eq!((found.total as usize, found.records.len()), (foxes.len(), foxes.len()));
         assert!(found.records.into_iter().all(|record| foxes.contains(&Value::Object(record.0))));
 
-        let by_id = as_user::<ReadV2Request>(sandbox, user, json!({"id": id, "fields": ["n"]})).unwrap();
+        let by_id = as_user::<ReadRequest>(sandbox, user, json!({"id": id, "fields": ["n"]})).unwrap();
         assert_eq!(by_id.records.len(), usize::from(self.visible(user, QUERIES[0]).contains_key(&id)));
 
         let offset = self.below(3);
         (request["orderBy"], request["limit"], request["offset"]) = ("n".into(), 2.into(), offset.into());
         let mut pages = vec![];
         while request["cursor"] != "" {
-            let page = as_user::<ReadV2Request>(sandbox, user, request.clone()).unwrap();
+            let page = as_user::<ReadRequest>(sandbox, user, request.clone()).unwrap();
             pages.extend(page.records.into_iter().map(|record| Value::Object(record.0)));
             (request["cursor"], request["offset"]) = (page.cursor.into(), 0.into());
         }
@@ -216,7 +218,7 @@ impl Model {
     }
 
     /// Applies the items that reach a client before its stream breaks.
-    fn receive(&mut self, at: usize, items: Vec<ChangeV2>, version: i64, was_live: bool) {
+    fn receive(&mut self, at: usize, items: Vec<Change>, version: i64, was_live: bool) {
         let received = if self.below(2) == 0 { items.len() } else { self.below(items.len() + 1) };
         let (user, is_complete) = (self.clients[at].user, received == items.len());
         let (visible, readable) = (self.visible(user, QUERIES[self.clients[at].query]), self.visible(user, QUERIES[0]));
@@ -244,6 +246,10 @@ impl Model {
     }
 }
 
+fn version(sandbox: &Sandbox) -> i64 {
+    sandbox.call(DescribeTableRequest { table: RULED.into() }).unwrap().version
+}
+
 /// Opens or resumes a client's stream, during which the table may change.
 fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
     let mut model = shared.lock().unwrap();
@@ -254,7 +260,7 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
         model.clients[at] = Client { user, query, may_know, ..Default::default() };
     }
     let Client { user, query, last, .. } = &model.clients[at];
-    let request = json!({"query": QUERIES[*query].0, "params": params(), "existing": true,
+    let request = json!({"table": RULED, "query": QUERIES[*query].0, "params": params(QUERIES[*query].0), "existing": true,
         "after": last.version, "table_id": last.table_id});
     let user = end_user(user);
     let changes = if model.rules[0].0.is_empty() { 0 } else { changes };
@@ -270,11 +276,11 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
             }
         });
     }
-    let items = sandbox.items_as_user(&user, serde_json::from_value::<WatchV2Request>(request).unwrap());
+    let items = sandbox.items_as_user(&user, serde_json::from_value::<WatchRequest>(request).unwrap());
     *is_open.lock().unwrap() = false;
     let mut model = shared.lock().unwrap();
     match items {
-        Ok(items) if !model.rules[0].0.is_empty() => model.receive(at, items, described(sandbox).version, changes > 0),
+        Ok(items) if !model.rules[0].0.is_empty() => model.receive(at, items, version(sandbox), changes > 0),
         other => assert!(model.rules[0].0.is_empty() && other.unwrap_err().is(&NOT_ALLOWED)),
     }
 }
@@ -284,11 +290,11 @@ fn rules_agree_with_a_simple_model() {
     let mut counts = [0; 3];
     for seed in 0..SEEDS {
         println!("seed {seed}");
-        let sandbox = holding([0, 3][seed as usize % 2], json!([]));
+        let sandbox = ruled(json!([]));
         for field in &["owner", "n"][..seed as usize % 3] {
-            sandbox.ask::<CreateIndexRequest>(json!({"field": field})).unwrap();
+            sandbox.ask::<CreateIndexRequest>(of_ruled(json!({"field": field}))).unwrap();
         }
-        sandbox.ask::<ConfigureSearchRequest>(json!({"fields": ["title"]})).unwrap();
+        sandbox.ask::<ConfigureSearchRequest>(of_ruled(json!({"fields": ["title"]}))).unwrap();
         let clients = [0, 1, 2, 0].into_iter().zip(0..);
         let clients = clients.map(|(user, query)| Client { user: USERS[user], query, ..Default::default() }).collect();
         let mut model = Model { random: seed, records: Records::new(), rules: [RULES[0]; 4], clients, counts };
@@ -304,7 +310,7 @@ fn rules_agree_with_a_simple_model() {
             }
         }
         let model = shared.lock().unwrap();
-        let stored = read(&sandbox, json!({"orderBy": "id"}));
+        let stored = read(&sandbox, of_ruled(json!({"orderBy": "id"})));
         assert_eq!(stored, Value::from_iter(model.records.values().cloned()));
         assert_eq!(sandbox.parked(), []);
         counts = model.counts;

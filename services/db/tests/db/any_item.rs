@@ -1,15 +1,13 @@
 //! Tests of `any(…)` in queries and rules, and of the warning for rules that probably need it.
 
 use super::*;
-use sdk::Format;
 use sdk::end_user::NOT_ALLOWED;
-use wire::error::reasons::UPGRADE_PENDING;
 
 const OWNERS: &str = "any(members, id == $user and role == 'owner')";
 
-fn teams(split_rows: i64) -> Sandbox {
+fn teams() -> Value {
     let (viewer, owner) = (json!({"id": "ann", "role": "viewer"}), json!({"id": "bob", "role": "owner"}));
-    let records = json!([
+    json!([
         {"id": "a", "members": [viewer, owner]},
         {"id": "b", "members": [{"id": "ann", "role": "owner", "keys": [{"n": 1, "on": false}, {"n": 2, "on": true}]}]},
         {"id": "c", "members": []},
@@ -17,13 +15,12 @@ fn teams(split_rows: i64) -> Sandbox {
         {"id": "e", "members": [[viewer, owner], "ann", null]},
         {"id": "f", "members": {"id": "ann", "role": "owner"}},
         {"id": "g", "groups": [{"members": [viewer]}, {"members": [owner]}]},
-    ]);
-    holding(split_rows, records)
+    ])
 }
 
 #[test]
 fn one_item_must_meet_the_whole_condition() {
-    let sandbox = teams(0);
+    let sandbox = holding(0, teams());
     sandbox.ask::<CreateIndexRequest>(json!({"field": "members.id"})).unwrap();
     finish_builds(&sandbox);
     for (query, expected) in [
@@ -54,25 +51,23 @@ fn one_item_must_meet_the_whole_condition() {
 
 #[test]
 fn a_viewer_cannot_act_as_an_owner() {
-    for split_rows in [0, 1] {
-        let sandbox = teams(split_rows);
-        set_rules(&sandbox, OWNERS);
-        let promoted = json!({"members": [{"id": "ann", "role": "owner"}]});
-        let update = as_user::<UpdateRequest>(&sandbox, "ann", json!({"id": "a", "record": promoted}));
-        assert!(update.unwrap_err().is(&NOT_ALLOWED));
-        for (user, id) in [("ann", "a"), ("ann", "e"), ("bob", "b"), ("", "a")] {
-            assert!(as_user::<DeleteRequest>(&sandbox, user, json!({"id": id})).unwrap_err().is(&NOT_ALLOWED));
-        }
-        assert_eq!(as_user::<CountV2Request>(&sandbox, "ann", json!({})).unwrap().count, 1);
-        as_user::<DeleteRequest>(&sandbox, "bob", json!({"id": "a"})).unwrap();
-        as_user::<DeleteRequest>(&sandbox, "ann", json!({"id": "b"})).unwrap();
-        assert_eq!(ids(&sandbox, json!({})), "cdefg");
+    let sandbox = ruled(teams());
+    set_rules(&sandbox, OWNERS);
+    let promoted = json!({"members": [{"id": "ann", "role": "owner"}]});
+    let update = as_user::<UpdateRequest>(&sandbox, "ann", json!({"id": "a", "record": promoted}));
+    assert!(update.unwrap_err().is(&NOT_ALLOWED));
+    for (user, id) in [("ann", "a"), ("ann", "e"), ("bob", "b"), ("", "a")] {
+        assert!(as_user::<DeleteRequest>(&sandbox, user, json!({"id": id})).unwrap_err().is(&NOT_ALLOWED));
     }
+    assert_eq!(as_user::<CountRequest>(&sandbox, "ann", json!({})).unwrap().count, 1);
+    as_user::<DeleteRequest>(&sandbox, "bob", json!({"id": "a"})).unwrap();
+    as_user::<DeleteRequest>(&sandbox, "ann", json!({"id": "b"})).unwrap();
+    assert_eq!(ids(&sandbox, json!({"table": RULED})), "cdefg");
 }
 
 #[test]
 fn a_negated_any_does_not_admit_anonymous_callers() {
-    let sandbox = teams(0);
+    let sandbox = ruled(teams());
     for (rule, for_bob, for_anonymous) in [
         ("not any(members, id == $user)", 2, 0),
         ("any(members, id != $user)", 2, 0),
@@ -81,28 +76,14 @@ fn a_negated_any_does_not_admit_anonymous_callers() {
         ("not any(members, role == 'viewer')", 2, 2),
     ] {
         set_rules(&sandbox, rule);
-        let count = |user| as_user::<CountV2Request>(&sandbox, user, json!({})).unwrap().count;
+        let count = |user| as_user::<CountRequest>(&sandbox, user, json!({})).unwrap().count;
         assert_eq!((count("bob"), count("")), (for_bob, for_anonymous), "{rule}");
     }
 }
 
 #[test]
-fn any_is_rejected_until_format_5_is_active() {
-    let sandbox = teams(0);
-    set_rules(&sandbox, "true");
-    sandbox.set_format(Format::V4);
-    let before = sandbox.dump();
-    for rule in [OWNERS, &format!("true or {OWNERS}")] {
-        assert!(sandbox.ask::<SetRulesRequest>(json!({"delete": rule})).unwrap_err().is(&UPGRADE_PENDING));
-        assert!(as_user::<ReadV2Request>(&sandbox, "", json!({"query": rule})).unwrap_err().is(&UPGRADE_PENDING));
-    }
-    assert!(sandbox.ask::<CountRequest>(json!({"query": "any(a, n == 1)"})).unwrap_err().is(&UPGRADE_PENDING));
-    assert_eq!(sandbox.dump(), before);
-}
-
-#[test]
 fn comparisons_that_may_match_different_items_get_a_warning() {
-    let sandbox = teams(0);
+    let sandbox = ruled(teams());
     for (rule, field) in [
         ("members.id == $user and members.role == 'owner'", Some("members")),
         ("members.id == $user and (open == true or members.role != 'viewer')", Some("members")),
@@ -115,17 +96,9 @@ fn comparisons_that_may_match_different_items_get_a_warning() {
         ("members.id == $user or members.role == 'guest'", None),
         ("members.id == $user and team.open == true and n > 1 and n < 5", None),
     ] {
-        let warnings = sandbox.ask::<SetRulesRequest>(json!({"delete": rule})).unwrap().warnings;
+        let warnings = sandbox.ask::<SetRulesRequest>(of_ruled(json!({"delete": rule}))).unwrap().warnings;
         assert_eq!(warnings.len(), usize::from(field.is_some()), "{rule}: {warnings:?}");
-        let expected = format!("delete: several comparisons look into {}. ", field.unwrap_or_default());
+        let expected = format!("tables.t.rules.delete: several comparisons look into {}. ", field.unwrap_or_default());
         assert!(warnings.iter().all(|warning| warning.starts_with(&expected)), "{warnings:?}");
     }
-}
-
-#[test]
-fn a_rule_that_may_find_the_user_in_part_of_a_string_gets_a_warning() {
-    let sandbox = teams(0);
-    let warnings = |rule: &str| sandbox.ask::<SetRulesRequest>(json!({"read": rule})).unwrap().warnings.concat();
-    assert!(warnings("open == true or members contains $user").starts_with("read: if the field is text"));
-    assert_eq!(warnings("owner == $user and tags contains 'new'"), "");
 }

@@ -1,9 +1,22 @@
 //! Tests of field names, paths through arrays, big integers, null, instants and parameters.
 
 use super::*;
-use sdk::Format;
-use wire::error::reasons::UPGRADE_PENDING;
+use service_db::internals::table::part::Part;
+use service_support_query::sort_key::Span;
 use wire::exact;
+
+/// Takes from the indexes of a part what format 3 did not store: the list of the records with arrays.
+fn to_format_3(tx: &mut sdk::Tx) -> sdk::Result<()> {
+    use sdk::Read;
+    for index in Part::load(tx)?.indexes {
+        tx.delete_at(&index::arrays::SCANNED, &index.number)?;
+        let Span { from, to } = Span::under(index.through_arrays());
+        for (key, _) in tx.scan(&index::ENTRIES).from(&from).before(&to).take(1000)? {
+            tx.delete_at(&index::ENTRIES, &key)?;
+        }
+    }
+    Ok(())
+}
 
 /// Checks each query by a scan, and again with indexes on `fields`.
 #[track_caller]
@@ -72,19 +85,15 @@ fn paths_go_through_arrays() {
 #[test]
 fn after_an_upgrade_a_format_3_index_finds_values_in_arrays_without_a_full_scan() {
     let s = Sandbox::new(service());
-    s.set_format(Format::V3);
     s.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
     let others = (0..20).map(|n| json!({"n": n}));
     for record in others.chain([json!({"id": "a", "o": [{"p": 1}]}), json!({"id": "b", "o": {"p": 1}})]) {
         s.ask::<CreateRequest>(json!({"record": record})).unwrap();
     }
-    let quoted = s.ask::<CreateIndexRequest>(json!({"field": "`a b`"}));
-    assert!(quoted.unwrap_err().is(&UPGRADE_PENDING));
+    stored::edit_parts(&s, to_format_3);
     let query = json!({"query": "o.p == 1"});
     let examined = || s.ask::<ExplainRequest>(query.clone()).unwrap().examined;
-    // Until format 4 is active, the index answers as it does on an older node.
-    assert_eq!((&*ids(&s, query.clone()), examined()), ("b", 1));
-    s.set_format(Format::V4);
+    assert_eq!(examined(), 22, "until the scan has ended, every record without a value is tested");
     for _ in 0..10 {
         assert_eq!(ids(&s, query.clone()), "ab");
         s.advance(index::BUILD_PAUSE);
@@ -151,22 +160,21 @@ fn parameters_are_values_and_never_syntax() {
         ("v startswith $p", json!("x"), 2),
         ("v in $p", json!(["x", 3]), 2),
         ("v in [$p, 'x']", json!(3), 2),
-        ("v == $p", json!(null), 1),
-        ("v == '$p'", json!("x"), 0),
+        ("v is $p", json!(null), 1),
+        ("v == '$p' or w == $p", json!("x"), 0),
     ] {
         let request = json!({"query": query, "params": {"p": value}});
-        assert_eq!(s.ask::<ReadV2Request>(request.clone()).unwrap().records.len(), want, "{query}");
+        assert_eq!(s.ask::<ReadRequest>(request.clone()).unwrap().records.len(), want, "{query}");
         assert_eq!(s.call_json("Count", request).unwrap()["count"], want, "{query}");
     }
-    s.refuses::<ReadV2Request>(json!({"query": "v == $p"}), BAD_QUERY, "position 6: expected a value for $p");
-    s.refuses::<ReadV2Request>(json!({"query": "v == $p", "params": {"p": {}}}), BAD_QUERY, "params.p to be a string");
+    s.refuses::<ReadRequest>(json!({"query": "v == $p"}), BAD_QUERY, "position 6: expected a value for $p");
+    s.refuses::<ReadRequest>(json!({"query": "v == $p", "params": {"p": {}}}), BAD_QUERY, "params.p to be a string");
 }
 
 #[test]
 fn records_with_arrays_never_make_an_indexed_query_exceed_its_row_limit() {
     for split_rows in [0, 9] {
         let s = Sandbox::new(service());
-        s.set_format(Format::V3);
         s.call(ConfigureTableRequest { split_rows, ..Default::default() }).unwrap();
         s.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
         let kinds = |n| [json!({"n": n}), json!({"o": [{"p": 0}]}), json!({"o": {"p": 1}})];
@@ -185,8 +193,7 @@ fn records_with_arrays_never_make_an_indexed_query_exceed_its_row_limit() {
                 assert_eq!(page.records[0].0["o"], json!({"p": 1}));
             }
         };
-        check("a");
-        s.set_format(Format::V4);
+        stored::edit_parts(&s, to_format_3);
         check("ab");
         finish_builds(&s);
         check("ab");
@@ -207,11 +214,10 @@ fn queries_match_a_full_scan_while_an_old_index_is_upgraded_for_arrays_during_wr
     };
     let both = [holding(20, json!([])), holding(20, json!([]))];
     let [indexed, scanned] = &both;
-    both.iter().for_each(|s| s.set_format(Format::V3));
     indexed.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
     for s in &both {
         (0..35).for_each(|n| write(s, n, n));
-        s.set_format(Format::V4);
+        stored::edit_parts(s, to_format_3);
     }
     for round in 0..7 {
         for query in ["o.p == 1", "o.p in [0, 2]", "o.p > 0 and o.p < 2", "exists(o.p)"] {
@@ -254,12 +260,4 @@ fn json_calls_find_and_return_what_was_stored() {
             assert!(exact::print(records.to_string()).contains(&hit[1..hit.len() - 1]), "{records}");
         }
     }
-}
-
-#[test]
-fn big_integers_are_rounded_in_format_3() {
-    let s = Sandbox::new(service());
-    s.set_format(Format::V3);
-    s.call_json("Create", json!({"id": "a", "record": {"n": exact::integer("25000000000000000001")}})).unwrap();
-    assert_eq!(read(&s, json!({}))[0]["n"], 2.5e19);
 }

@@ -78,59 +78,62 @@ fn condition() -> impl Strategy<Value = String> {
     vec(alternatives, 0..4).prop_map(|parts| parts.join(" and "))
 }
 
-/// Compares two records key by key. Ties are sorted by id, in the direction of the last key.
-fn compare(order: &str, a: &Document, b: &Document) -> Ordering {
-    let tie = if order.ends_with(" desc") { "id desc" } else { "id" };
-    let by = |key: &str| match key.strip_suffix(" desc") {
-        Some(field) => b.key(field).cmp(&a.key(field)),
-        None => a.key(key).cmp(&b.key(key)),
-    };
-    order.split(", ").chain([tie]).map(by).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
-}
-
 fn check(sandbox: &Sandbox, model: &[Document], (text, by, is_reversed, limit): &(String, &str, bool, usize)) {
-    let parsed = query::parse("", text, &Default::default()).unwrap();
-    let mut matches: Vec<_> = model.iter().filter(|record| query::matches(&parsed, record)).collect();
+    let parsed = query::parse(text, &Default::default()).unwrap();
+    let matches: Vec<_> = model.iter().filter(|record| query::matches(&parsed, record)).collect();
     assert_eq!(sandbox.ask::<CountRequest>(json!({"query": text})).unwrap().count as usize, matches.len(), "{text}");
     let mut sizes = BTreeMap::new();
     for record in &matches {
         *sizes.entry(record.data.get("b").unwrap_or(&Value::Null).to_string()).or_insert(0) += 1;
     }
-    let groups = sandbox.ask::<AggregateV3Request>(json!({"query": text, "group_by": ["b"]})).unwrap().groups;
+    let groups = sandbox.ask::<AggregateRequest>(json!({"query": text, "group_by": ["b"]})).unwrap().groups;
     assert_eq!(
         groups.iter().map(|group| (group.key.0["b"].to_string(), group.records)).collect::<BTreeMap<_, _>>(),
         sizes
     );
-    if !by.is_empty() {
-        matches.sort_by(|a, b| compare(by, a, b));
-    }
-    if *is_reversed {
-        matches.reverse();
-    }
-    let expected: String = matches.iter().map(|record| record.id.as_str().unwrap()).collect();
-    let order = if *is_reversed { "desc" } else { "" };
-    let request = json!({"query": text, "orderBy": by, "order": order, "limit": limit, "fields": ["id"]});
-    assert_eq!(ids(sandbox, request.clone()), expected, "{request}");
-    if !by.is_empty() {
-        check_nulls_last(sandbox, matches, by, request);
+    let request = json!({"query": text, "limit": limit, "fields": ["id"]});
+    if by.is_empty() {
+        check_reversible(sandbox, matches, request, *is_reversed);
+    } else {
+        let order = if *is_reversed { reversed(by) } else { by.to_string() };
+        check_order(sandbox, matches, &order, request);
     }
 }
 
-/// Repeats a read with `nulls last` after each key of `order`.
-fn check_nulls_last(sandbox: &Sandbox, mut matches: Vec<&Document>, order: &str, mut request: Value) {
-    let tie = if order.ends_with(" desc") { "id desc" } else { "id" };
-    matches.sort_by(|a, b| {
-        let by = |key: &str| match [a, b].map(|record| record.key(key.trim_end_matches(" desc"))) {
-            [a, b] if a.is_nothing() || b.is_nothing() => a.is_nothing().cmp(&b.is_nothing()),
-            [a, b] if key.ends_with(" desc") => b.cmp(&a),
-            [a, b] => a.cmp(&b),
-        };
-        order.split(", ").chain([tie]).map(by).fold(Ordering::Equal, Ordering::then)
-    });
+fn reversed(order: &str) -> String {
+    let reversed = |key: &str| key.strip_suffix(" desc").map_or_else(|| format!("{key} desc"), String::from);
+    Vec::from_iter(order.split(", ").map(reversed)).join(", ")
+}
+
+/// Checks a read in the order of creation.
+fn check_reversible(sandbox: &Sandbox, mut matches: Vec<&Document>, mut request: Value, is_reversed: bool) {
+    if is_reversed {
+        matches.reverse();
+        request["order"] = "desc".into();
+    }
     let expected: String = matches.iter().map(|record| record.id.as_str().unwrap()).collect();
-    request["orderBy"] = format!("{} nulls last", order.replace(',', " nulls last,")).into();
-    request["order"] = "".into();
     assert_eq!(ids(sandbox, request.clone()), expected, "{request}");
+}
+
+/// Checks a sorted read with its nulls in their default place, and with them first. Ties are sorted by id, in the
+/// direction of the last key.
+fn check_order(sandbox: &Sandbox, mut matches: Vec<&Document>, order: &str, mut request: Value) {
+    let tie = if order.ends_with(" desc") { "id desc" } else { "id" };
+    for (ending, place) in [("", Ordering::Greater), (" nulls first", Ordering::Less)] {
+        matches.sort_by(|a, b| {
+            let by = |key: &str| match [a, b].map(|record| record.key(key.trim_end_matches(" desc"))) {
+                [a, b] if a.is_nothing() && b.is_nothing() => Ordering::Equal,
+                [a, _] if a.is_nothing() => place,
+                [_, b] if b.is_nothing() => place.reverse(),
+                [a, b] if key.ends_with(" desc") => b.cmp(&a),
+                [a, b] => a.cmp(&b),
+            };
+            order.split(", ").chain([tie]).map(by).fold(Ordering::Equal, Ordering::then)
+        });
+        let expected: String = matches.iter().map(|record| record.id.as_str().unwrap()).collect();
+        request["orderBy"] = format!("{}{ending}", order.replace(',', &format!("{ending},"))).into();
+        assert_eq!(ids(sandbox, request.clone()), expected, "{request}");
+    }
 }
 
 /// Returns a value of any kind of sort key, or none.
@@ -164,12 +167,11 @@ proptest! {
             model.push(Document { id, data });
         }
         for text in ["", "a == null", "a in [1, null] and exists(b)", "a == null and b == null and c == null"] {
-            let parsed = query::parse("", text, &Default::default()).unwrap();
+            let parsed = query::parse(text, &Default::default()).unwrap();
             let matches = model.iter().filter(|record| query::matches(&parsed, record)).collect();
-            check_nulls_last(&sandbox, matches, &order, json!({"query": text, "limit": limit}));
+            check_order(&sandbox, matches, &order, json!({"query": text, "limit": limit}));
         }
-        let by = format!("{} nulls last", order.replace(',', " nulls last,"));
-        let plan = sandbox.ask::<ExplainRequest>(json!({"orderBy": by})).unwrap();
+        let plan = sandbox.ask::<ExplainRequest>(json!({"orderBy": order})).unwrap();
         prop_assert!(!plan.sorts);
     }
 

@@ -95,8 +95,8 @@ fn the_number_of_indexes_is_limited_and_an_index_can_be_dropped_during_a_query()
     s.refuses::<CreateIndexRequest>(json!({"field": "a", "unique": true}), ALREADY_EXISTS, "not unique");
     assert_eq!(described(&s).indexes.len(), INDEXES_MAX);
     let mut step = json!({"part": s.call(inner::FindRequest::default()).unwrap().table, "query": "a > 1"});
-    step["way"] = s.ask::<inner::StepRequest>(step.clone()).unwrap().way.into();
+    step["way"] = s.ask::<inner::BoundStepRequest>(json!({"step": step})).unwrap().way.into();
     s.ask::<DropIndexRequest>(json!({"field": "a"})).unwrap();
-    s.refuses::<inner::StepRequest>(step, INDEX_DROPPED, "again");
+    s.refuses::<inner::BoundStepRequest>(json!({"step": step}), INDEX_DROPPED, "again");
     s.refuses::<DropIndexRequest>(json!({"field": "a"}), NOT_FOUND, "no index");
 }

@@ -74,7 +74,7 @@ fn a_syntax_error_reports_its_position_even_if_the_table_does_not_exist() {
 }
 
 #[test]
-fn order_is_by_type_then_value_then_id() {
+fn order_is_by_type_then_value_then_id_and_records_without_a_value_come_last() {
     let sandbox = holding(
         0,
         json!([
@@ -84,6 +84,6 @@ fn order_is_by_type_then_value_then_id() {
     );
     sandbox.ask::<UpdateRequest>(json!({"record": {"id": "j", "w": 1}})).unwrap();
     assert_eq!(ids(&sandbox, json!({})), "jihgfedcab");
-    assert_eq!(ids(&sandbox, json!({"orderBy": "v", "limit": 3})), "abcdefghij");
-    assert_eq!(ids(&sandbox, json!({"orderBy": "v", "order": "DESC", "offset": 2})), "hgfedcba");
+    assert_eq!(ids(&sandbox, json!({"orderBy": "v", "limit": 3})), "bcdefghiaj");
+    assert_eq!(ids(&sandbox, json!({"orderBy": "v", "order": "DESC", "offset": 2})), "gfedcbja");
 }

@@ -74,7 +74,7 @@ fn reads_and_writes_agree_on_what_a_rule_allows() {
         sandbox.ask::<SetRulesRequest>(json!({"table": "app/t", "read": text, "update": text})).unwrap();
         for (user, expected) in users.iter().zip(expected) {
             let caller = end_user(&user.id).proved_email(user.email.clone());
-            let page = sandbox.call_as_user(&caller, ReadV3Request::default().table("app/t".into())).unwrap();
+            let page = sandbox.call_as_user(&caller, ReadRequest::default().table("app/t".into())).unwrap();
             let read: String = page.records.iter().filter_map(|record| record.0["id"].as_str()).collect();
             let may_write = |id: &&str| {
                 let (table, id, unset) = ("app/t".into(), id.to_string(), vec!["other".into()]);
@@ -157,7 +157,7 @@ fn a_sorted_page_under_a_team_rule_examines_one_page_of_rows() {
     create_all(&sandbox, (0..count).map(|n: usize| json!({"team": n % 10, "status": n % 3, "due": count - n})));
     let teams = rule::parse("team in $joined", &user("ann", ""), &["joined"]).unwrap();
     let teams = rule::bind(teams, &mut |_| Ok(rule::keys(&[json!(1), json!(4), json!(7)]))).unwrap();
-    let asked = query::parse("", "status == 1", &Default::default()).unwrap();
+    let asked = query::parse("status == 1", &Default::default()).unwrap();
     let both = service_support_query::syntax::Expr::All(vec![teams, asked]);
     let first = inner::StepRequest { order_by: "due".into(), ..Default::default() };
     let page = with_rows(&sandbox, |rows, part| {

@@ -1,7 +1,7 @@
 //! Tests the reconciliation of standalone tables after the directory, a head or another part was lost.
 
 use super::*;
-use sdk::Format;
+use service_db::internals::table::{directory, losses};
 
 const DIRECTORY: &str = "tables";
 
@@ -11,6 +11,12 @@ fn create(s: &Sandbox, table: &str, id: &str) {
 
 fn id_of(s: &Sandbox, table: &str) -> String {
     s.call(inner::FindRequest { table: table.into() }).unwrap().table
+}
+
+/// Gives the only table the rows that format 5 stored, in which its head does not know its name.
+fn unlabel(s: &Sandbox, table: &str) {
+    stored::edit(s, &id_of(s, table), |tx| tx.delete(&losses::NAME));
+    stored::edit(s, DIRECTORY, |tx| tx.delete(&directory::LABELLED));
 }
 
 /// Returns each table's name with the ids of its records.
@@ -30,9 +36,8 @@ fn reconcile(s: &Sandbox) -> String {
 #[test]
 fn a_lost_directory_is_rebuilt_from_the_tables() {
     let s = Sandbox::new(service());
-    s.set_format(Format::V5);
     create(&s, "old", "a");
-    s.set_format(Format::V6);
+    unlabel(&s, "old");
     create(&s, "draft", "b");
     create(&s, "dropped", "c");
     s.ask::<RenameTableRequest>(json!({"from": "draft", "to": "final"})).unwrap();
@@ -45,13 +50,14 @@ fn a_lost_directory_is_rebuilt_from_the_tables() {
 
 #[test]
 fn a_table_whose_name_is_unknown_or_reused_gets_another_and_is_reported() {
-    for (format, suffix) in [(Format::V5, ""), (Format::V6, "_orders")] {
+    for suffix in ["", "_orders"] {
         let s = Sandbox::new(service());
-        s.set_format(format);
         create(&s, "orders", "a");
+        if suffix.is_empty() {
+            unlabel(&s, "orders");
+        }
         let name = format!("recovered_{}{suffix}", id_of(&s, "orders"));
         s.lose_entity(DIRECTORY).unwrap();
-        s.set_format(Format::V6);
         create(&s, "orders", "b");
         assert!(reconcile(&s).contains(&name));
         assert_eq!(contents(&s), ["orders: b".into(), format!("{name}: a")]);

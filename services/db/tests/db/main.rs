@@ -12,14 +12,16 @@ mod losses;
 mod model;
 mod planner;
 mod restored;
+mod retries;
 mod rules;
+mod screen;
 mod search;
+mod stored;
 mod swap;
 
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{EndUser, Sandbox};
 use serde_json::{Value, json};
-use service_db::internals::handlers::user_writes;
 use service_db::internals::index::postings;
 use service_db::internals::table::{head, history};
 use service_db::internals::{database, index, inner, query, record};
@@ -29,7 +31,7 @@ use service_support_query::by_json::{ByJson, nested};
 /// Returns the service, with limits that a few rows reach.
 fn service() -> sdk::Service {
     service_support_common::test_limits::lower();
-    service_db::service()
+    service_db::service().command(stored::run_edit)
 }
 
 /// Returns a sandbox whose default table has these records. The table's first part holds `split_rows` of them, or all
@@ -74,13 +76,33 @@ fn end_user(id: &str) -> EndUser {
     EndUser::default().id(id.into())
 }
 
-fn as_user<R: sdk::Request>(sandbox: &Sandbox, user: &str, request: Value) -> sdk::Result<R::Response> {
-    sandbox.call_as_user(&end_user(user), serde_json::from_value::<R>(request).unwrap())
+/// The table of [`ruled`].
+const RULED: &str = "app/t";
+
+/// Returns a sandbox with a database whose one table has these records, and no rules yet.
+fn ruled(records: Value) -> Sandbox {
+    let sandbox = Sandbox::new(service());
+    sandbox.ask::<SetSchemaRequest>(json!({"database": "app", "tables": {"t": {}}})).unwrap();
+    for record in records.as_array().unwrap() {
+        sandbox.ask::<CreateRequest>(of_ruled(json!({"record": record}))).unwrap();
+    }
+    sandbox
 }
 
-/// Sets all four rules of the default table.
+/// Addresses a request to the table of [`ruled`], unless it names another.
+fn of_ruled(mut request: Value) -> Value {
+    request.as_object_mut().unwrap().entry("table").or_insert(RULED.into());
+    request
+}
+
+fn as_user<R: sdk::Request>(sandbox: &Sandbox, user: &str, request: Value) -> sdk::Result<R::Response> {
+    sandbox.call_as_user(&end_user(user), serde_json::from_value::<R>(of_ruled(request)).unwrap())
+}
+
+/// Sets all four rules of the table of [`ruled`].
 fn set_rules(sandbox: &Sandbox, rule: &str) {
-    sandbox.ask::<SetRulesRequest>(json!({"read": rule, "create": rule, "update": rule, "delete": rule})).unwrap();
+    let rules = json!({"read": rule, "create": rule, "update": rule, "delete": rule});
+    sandbox.ask::<SetRulesRequest>(of_ruled(rules)).unwrap();
 }
 
 fn upsert(sandbox: &Sandbox, record: Value) {

@@ -85,11 +85,14 @@ fn play(s: &Sandbox, model: &mut Vec<Document>, act: Act) {
             model.clear();
         }
         Act::Read { query, by, desc, offset, limit } => {
-            let parsed = query::parse("", &query, &Default::default()).unwrap();
+            let parsed = query::parse(&query, &Default::default()).unwrap();
             let mut want: Vec<_> = model.iter().filter(|record| query::holds(&parsed, record) == Some(true)).collect();
             assert_eq!(s.ask::<CountRequest>(json!({"query": query})).unwrap().count as usize, want.len());
             if !by.is_empty() {
-                want.sort_by_cached_key(|record| (record.key(&by), record.id.to_string()));
+                let value = |record: &Document| Some(record.key(&by)).filter(|key| !key.is_nothing());
+                want.sort_by_cached_key(|record| {
+                    (value(record).is_none() != desc, value(record), record.id.to_string())
+                });
             }
             if desc {
                 want.reverse();
@@ -114,7 +117,7 @@ proptest! {
 
     #[test]
     fn any_text_parses_as_a_query_or_gets_a_syntax_error(text in r#"(a|é|not|or|in|is|length|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
-        let parsed = query::parse("", &text, &Default::default());
+        let parsed = query::parse(&text, &Default::default());
         prop_assert!(parsed.err().is_none_or(|error| error.detail.contains(": expected ")));
     }
 }

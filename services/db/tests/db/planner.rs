@@ -1,10 +1,8 @@
 //! Tests of compound indexes, several sort keys, groups, and of how many rows their plans read.
 
 use super::*;
-use sdk::Format;
 use service_db::internals::query::step;
 use service_db::internals::table::part;
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// Returns a table of tasks with these indexes. Nearly all tasks are done.
 fn tasks(count: usize, indexes: &[&str]) -> Sandbox {
@@ -85,7 +83,7 @@ fn a_count_that_an_index_covers_reads_no_records() {
     let sandbox = tasks(100, &["team,n"]);
     let part = sandbox.call(inner::FindRequest::default()).unwrap().table;
     let work = |text: &str| {
-        let query = query::parse("", text, &Default::default()).unwrap();
+        let query = query::parse(text, &Default::default()).unwrap();
         let (stepped, bytes) = sandbox.view(&part, |view| {
             step::measured(
                 view,
@@ -107,7 +105,7 @@ fn a_count_that_an_index_covers_reads_no_records() {
 fn unique_indexes_can_ignore_case_and_cover_several_fields() {
     let s = holding(0, json!([{"id": "a", "email": "Ann@Example.com", "team": 1, "user": "ann"}]));
     for fields in [json!(["lower(email)"]), json!(["team desc", "user"])] {
-        assert!(s.ask::<CreateIndexV2Request>(json!({"fields": fields, "unique": true})).unwrap().ready);
+        assert!(s.ask::<CreateIndexRequest>(json!({"fields": fields, "unique": true})).unwrap().ready);
     }
     s.refuses::<CreateRequest>(json!({"record": {"email": "ann@EXAMPLE.com"}}), NOT_UNIQUE, "lower(email)");
     s.refuses::<CreateRequest>(json!({"record": {"team": 1, "user": "ann"}}), NOT_UNIQUE, "team desc,user");
@@ -136,35 +134,13 @@ fn invalid_indexes_and_orders_are_refused() {
         (json!({"field": "items(a)", "unique": true}), "cannot be unique"),
         (json!({"fields": ["a".repeat(200), "b".repeat(200)]}), "over 256 bytes"),
     ] {
-        s.refuses::<CreateIndexV2Request>(request, BAD_PATH, why);
+        s.refuses::<CreateIndexRequest>(request, BAD_PATH, why);
     }
     for by in ["a,b,c,d,e", "a,,b", "items(a)", " "] {
         s.refuses::<ReadRequest>(json!({"orderBy": by}), BAD_ORDER, "invalid ordering");
     }
     index(&s, "`a,b`, \"c`,\" desc");
     assert_eq!(described(&s).indexes[0].field, "`a,b`,`c``,` desc");
-}
-
-#[test]
-fn new_index_and_query_features_are_refused_until_format_5_is_active() {
-    let s = tasks(100, &["team", "shared"]);
-    s.set_format(Format::V4);
-    let before = s.dump();
-    for (endpoint, request) in [
-        ("CreateIndex", json!({"fields": ["a"]})),
-        ("CreateIndex", json!({"field": "a,b"})),
-        ("CreateIndex", json!({"field": "lower(a)"})),
-        ("CreateIndex", json!({"field": "items(a)"})),
-        ("Read", json!({"orderBy": "a, b"})),
-        ("Read", json!({"query": "lower(a) == 'x'"})),
-        ("SetRules", json!({"read": "lower(a) == $user"})),
-        ("Aggregate", json!({"group_by": ["a"]})),
-    ] {
-        assert!(s.call_json(endpoint, request.clone()).unwrap_err().is(&UPGRADE_PENDING), "{request}");
-    }
-    assert_eq!(s.dump(), before);
-    // The planner must not merge index ranges yet, because an older node could not continue such a plan.
-    check_plans(&s, 25, &[("team in ['g1', 'g2']", "", "team", 20), ("team == 'g1' or shared == true", "", "", 100)]);
 }
 
 #[test]
@@ -185,20 +161,32 @@ fn a_batch_with_indexed_arrays_is_sent_to_a_table_part_in_several_messages() {
     assert_eq!((count("tags contains 4999"), count("tags contains 1 or tags contains 2")), (1, 40));
 }
 
+/// Stores times with short offsets as format 4 did, whose index filed them as missing.
+fn put_as_format_4(s: &Sandbox, times: &[(&str, &str)]) {
+    for (id, at) in times {
+        upsert(s, json!({"id": id, "at": "soon", "real": at}));
+    }
+    stored::edit_parts(s, |tx| {
+        use sdk::Read;
+        for (key, mut row) in tx.scan(&record::stored::RECORDS).take(100)? {
+            row.json = row.json.replace(r#""at":"soon","real""#, r#""at""#);
+            tx.put_at(&record::stored::RECORDS, &key, &row)?;
+        }
+        tx.delete_table(&index::instants::REFILED);
+        Ok(())
+    });
+}
+
 #[test]
 fn an_old_instant_index_is_migrated_to_include_times_in_postgresql_format() {
     let s = Sandbox::new(service());
-    s.set_format(Format::V4);
     index(&s, "instant(at)");
     (0..12).for_each(|n| upsert(&s, json!({"id": format!("x{n}"), "at": "soon"})));
-    for (id, at) in
-        [("a", "2025-04-02 09:15:00+00"), ("b", "2025-04-02 11:15:00.5+02"), ("c", "2025-04-02 10:00:00-01")]
-    {
-        upsert(&s, json!({"id": id, "at": at}));
-    }
+    put_as_format_4(
+        &s,
+        &[("a", "2025-04-02 09:15:00+00"), ("b", "2025-04-02 11:15:00.5+02"), ("c", "2025-04-02 10:00:00-01")],
+    );
     let query = json!({"query": "instant(at) >= '2025-04-02T09:15:00Z'", "orderBy": "instant(at)"});
-    assert_eq!(ids(&s, query.clone()), "", "in format 4 the index must hold only what older nodes expect");
-    s.set_format(Format::V5);
     assert_eq!(ids(&s, query.clone()), "abc");
     s.ask::<DeleteRequest>(json!({"id": "c"})).unwrap();
     for _ in 0..6 {
@@ -212,10 +200,8 @@ fn an_old_instant_index_is_migrated_to_include_times_in_postgresql_format() {
 #[test]
 fn the_query_that_starts_migrating_an_instant_index_also_finds_the_first_migrated_records() {
     let s = Sandbox::new(service());
-    s.set_format(Format::V4);
     index(&s, "instant(at)");
-    upsert(&s, json!({"id": "a", "at": "2025-04-02 09:15:00+00"}));
-    s.set_format(Format::V5);
+    put_as_format_4(&s, &[("a", "2025-04-02 09:15:00+00")]);
     for _ in 0..2 {
         assert_eq!(ids(&s, json!({"query": "instant(at) >= '2025-04-02T09:15:00Z'"})), "a");
     }
@@ -227,33 +213,34 @@ fn groups_are_totalled_across_parts_and_under_the_read_rule() {
         {"owner": "ann", "kind": "Tea", "n": 1}, {"owner": "ann", "kind": "tea", "n": 3}, {"owner": "ann", "n": "x"},
         {"owner": "bob", "kind": "tea", "n": 8}, {"owner": "bob", "kind": null, "n": 2},
     ]);
-    let s = holding(2, records);
-    let summary = |reply: AggregateV3Response| -> Value {
+    let s = holding(2, records.clone());
+    let summary = |reply: AggregateResponse| -> Value {
         reply.groups.iter().map(|group| json!([group.key, group.records, group.count, group.sum, group.max])).collect()
     };
     let request = json!({"field": "n", "group_by": ["lower(kind)"]});
-    let all = s.ask::<AggregateV3Request>(request.clone()).unwrap();
+    let all = s.ask::<AggregateRequest>(request.clone()).unwrap();
     assert_eq!((all.count, all.sum), (4, 14.0));
     assert_eq!(
         summary(all),
-        json!([[{"lower(kind)": null}, 2, 1, 2.0, 2.0], [{"lower(kind)": "tea"}, 3, 3, 12.0, 8.0]])
+        json!([[{"lower(kind)": "tea"}, 3, 3, 12.0, 8.0], [{"lower(kind)": null}, 2, 1, 2.0, 2.0]])
     );
-    set_rules(&s, "owner == $user");
-    let own = as_user::<AggregateV3Request>(&s, "bob", json!({"group_by": ["owner", "kind"]})).unwrap();
-    let expected = [Value::Null, "tea".into()].map(|kind| json!([{"owner": "bob", "kind": kind}, 1, 1, 0.0, 0.0]));
+    let database = ruled(records);
+    set_rules(&database, "owner == $user");
+    let own = as_user::<AggregateRequest>(&database, "bob", json!({"group_by": ["owner", "kind"]})).unwrap();
+    let expected = ["tea".into(), Value::Null].map(|kind| json!([{"owner": "bob", "kind": kind}, 1, 1, 0.0, null]));
     assert_eq!(summary(own), json!(expected));
-    assert_eq!(s.ask::<AggregateV3Request>(json!({"table": "none", "group_by": ["a"]})).unwrap(), Default::default());
-    s.refuses::<AggregateV3Request>(json!({"group_by": ["instant(a)"]}), BAD_PATH, "instant");
+    assert_eq!(s.ask::<AggregateRequest>(json!({"table": "none", "group_by": ["a"]})).unwrap(), Default::default());
+    s.refuses::<AggregateRequest>(json!({"group_by": ["instant(a)"]}), BAD_PATH, "instant");
     (0..2).for_each(|n| upsert(&s, json!({"id": format!("big{n}"), "n": 1e308})));
-    s.refuses::<AggregateV3Request>(request, OVERFLOW, "too large");
+    s.refuses::<AggregateRequest>(request, OVERFLOW, "too large");
 }
 
 #[test]
 fn the_number_of_groups_is_limited() {
     let s = tasks(GROUPS_MAX + 1, &[]);
     assert_eq!(
-        s.ask::<AggregateV3Request>(json!({"group_by": ["n"], "query": "n > 0"})).unwrap().groups.len(),
+        s.ask::<AggregateRequest>(json!({"group_by": ["n"], "query": "n > 0"})).unwrap().groups.len(),
         GROUPS_MAX
     );
-    s.refuses::<AggregateV3Request>(json!({"group_by": ["n"]}), TOO_MANY_GROUPS, "over 1000 groups");
+    s.refuses::<AggregateRequest>(json!({"group_by": ["n"]}), TOO_MANY_GROUPS, "over 1000 groups");
 }

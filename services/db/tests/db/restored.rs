@@ -10,11 +10,7 @@ fn update(sandbox: &Sandbox, if_version: i64) -> sdk::Result<i64> {
 }
 
 fn watch(sandbox: &Sandbox, after: i64) -> sdk::Result<Vec<i64>> {
-    let released = sandbox.items(WatchRequest { after, ..Default::default() });
-    let released = released.map(|items| items.iter().map(|item| item.version).collect());
-    let extended = sandbox.items(WatchV2Request::default().after(after));
-    assert_eq!(released.as_ref().ok(), extended.map(|items| items.iter().map(|it| it.version).collect()).ok().as_ref());
-    released
+    Ok(sandbox.items(WatchRequest::default().after(after))?.iter().map(|item| item.version).collect())
 }
 
 #[test]
@@ -54,13 +50,4 @@ fn after_two_restores_a_watcher_cannot_resume_from_a_version_lost_in_either() {
     let second = update(&s, 0).unwrap();
     assert!([2, first + 1].into_iter().all(|lost| watch(&s, lost).unwrap_err().is(&CHANGES_GONE)));
     assert_eq!(watch(&s, first).unwrap(), [second]);
-}
-
-#[test]
-fn lost_versions_are_skipped_after_a_restore_even_before_format_5() {
-    let s = holding(0, json!([{"id": "a"}]));
-    s.set_format(sdk::Format::V4);
-    s.set_history(RESTORED);
-    assert!(update(&s, 0).unwrap() > RESTORED);
-    assert!(watch(&s, 2).unwrap_err().is(&CHANGES_GONE));
 }

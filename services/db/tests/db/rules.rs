@@ -11,10 +11,7 @@ fn record_ids_are_given_or_generated_and_appear_in_the_returned_records() {
     s.ask::<CreateRequest>(json!({"id": "b", "record": {"id": "own"}})).unwrap();
     let want = json!([{"n": u64::MAX, "id": drawn}, {"o": {"p": 1, "q": 2}, "id": "a"}, {"id": "own", "_id": "b"}]);
     assert_eq!((drawn.len(), read(&s, json!({"table": "default"}))), (36, want));
-    assert_eq!(
-        read(&s, json!({"id": "a", "query": "?", "fields": ["o.p", "o.p.x"]})),
-        json!([{"o": {"p": 1}, "id": "a"}])
-    );
+    assert_eq!(read(&s, json!({"id": "a", "fields": ["o.p", "o.p.x"]})), json!([{"o": {"p": 1}, "id": "a"}]));
     assert_eq!(ids(&s, json!({"query": "id == 'own'"})) + &ids(&s, json!({"id": "own"})), "");
     assert_eq!(ids(&s.account("other"), json!({})), "");
 }
@@ -68,6 +65,21 @@ fn rejected_writes_reads_and_deletes_do_not_create_a_table() {
 }
 
 #[test]
+fn a_standalone_table_refuses_what_it_cannot_apply() {
+    let s = holding(0, json!([{"id": "a", "n": 1}]));
+    let before = s.dump();
+    let options = json!({"where": "n == 2", "increment": {"m": 1}, "add": {"l": [1]}, "on": ["n"], "returning": true});
+    for (name, value) in options.as_object().unwrap() {
+        let request = json!({"id": "a", "record": {"n": 3}, name: value});
+        s.refuses::<UpdateRequest>(request, BAD_TABLE, "needs a table of a database");
+    }
+    s.refuses::<DeleteRequest>(json!({"id": "a", "where": "n == 2"}), BAD_TABLE, "needs a table of a database");
+    let elsewhere = json!({"writes": [{"op": "delete", "table": "other", "id": "a"}]});
+    s.refuses::<BatchRequest>(elsewhere, BAD_TABLE, "a batch has one table");
+    assert_eq!(s.dump(), before);
+}
+
+#[test]
 fn tables_are_renamed_listed_and_counted() {
     let s = holding(0, json!([{"id": "a"}]));
     s.ask::<RenameTableRequest>(json!({"from": "default", "to": "My-Table"})).unwrap();
@@ -85,7 +97,11 @@ fn a_late_write_does_not_recreate_a_dropped_table() {
     let s = holding(1, json!([{"id": "a"}, {"id": "b"}]));
     let table = s.call(inner::PinRequest::default()).unwrap().table;
     s.call(DropTableRequest::default()).unwrap();
-    s.refuses::<inner::CommitRequest>(json!({"table": table, "writes": [{"record": {"a": 1}}]}), NO_TABLE, "dropped");
+    s.refuses::<inner::CommitRequest>(
+        json!({"table": table, "writes": [{"record": r#"{"a":1}"#}]}),
+        NO_TABLE,
+        "dropped",
+    );
     s.advance(head::DROPPED_FOR);
     s.sweep().unwrap();
     assert_eq!(s.row_count(), 0);
@@ -116,7 +132,14 @@ fn a_read_waits_until_committed_writes_have_reached_their_part() {
 #[test]
 fn aggregates_cover_the_numeric_values_of_all_parts() {
     let s = holding(1, json!([{"n": -1, "x": 1e308}, {"n": 2.5, "x": 1e308}, {"n": "7"}, {"n": 3}]));
-    let want = AggregateResponse { count: 3, sum: 4.5, avg: 1.5, min: -1.0, max: 3.0 };
+    let want = AggregateResponse::default()
+        .count(3)
+        .sum(4.5)
+        .avg(Some(1.5))
+        .min(Some(-1.0))
+        .max(Some(3.0))
+        .min_text(Some("7".into()))
+        .max_text(Some("7".into()));
     assert_eq!(s.ask::<AggregateRequest>(json!({"field": "n"})).unwrap(), want);
     s.refuses::<AggregateRequest>(json!({"field": "x"}), OVERFLOW, "sum");
 }
@@ -149,6 +172,6 @@ fn each_contains_condition_counts_towards_the_work_limit_of_a_query_step() {
     let s = holding(0, json!([{"s": filling}, {"s": filling}]));
     let part = s.call(inner::PinRequest::default()).unwrap().table;
     let query = ["s contains 'y'"; 64].join(" or ");
-    let stepped = s.call(inner::StepRequest { part, query, ..Default::default() }).unwrap();
+    let stepped = s.ask::<inner::BoundStepRequest>(json!({"step": {"part": part, "query": query}})).unwrap();
     assert_eq!((stepped.plan.examined, stepped.resume.0.is_empty()), (1, false));
 }

@@ -17,12 +17,12 @@ fn a_swapped_table_replaces_the_old_one_and_continues_above_its_versions() {
 
     sandbox.advance(std::time::Duration::from_secs(3600));
     let table = sandbox.call(FindRequest { table: "copy".into() }).unwrap().table;
-    sandbox.call(AdvanceRequest::default().table(table.clone())).unwrap();
+    sandbox.call(AdvanceRequest::default().table(table)).unwrap();
     swap("copy").unwrap();
     assert_eq!((count(), sandbox.call(ListTablesRequest {}).unwrap().tables), (1, vec!["orders".into()]));
     let version = create("orders", "d");
     assert!(version > last + 1_000_000);
-    let changes = |after| sandbox.call(ChangesRequest { table: table.clone(), after });
-    assert_eq!(changes(version - 1).unwrap().changes.len(), 1);
+    let changes = |after| sandbox.items(WatchRequest::default().table("orders".into()).after(after));
+    assert_eq!(changes(version - 1).unwrap().len(), 1);
     assert!(changes(last).unwrap_err().is(&CHANGES_GONE) && changes(version - 2).unwrap_err().is(&CHANGES_GONE));
 }

@@ -56,7 +56,7 @@ impl GroupTx<'_, '_> {
         if let Some(topic) = dead_topic_of(&self.topic) {
             let event = event.public();
             let message = upgrades::current(self.tx, event.at, event.message)?;
-            self.tx.send(PublishRequest { topic, message, key: event.key })?.or_parked();
+            self.tx.send(PublishRequest { topic, message, key: event.key, ..Default::default() })?.or_parked();
         }
         Ok(())
     }

@@ -11,7 +11,6 @@ use winnow::combinator::{alt, not, opt, preceded, repeat, terminated};
 use winnow::error::{ContextError, ErrMode};
 use winnow::prelude::*;
 use winnow::token::{none_of, one_of, take_while};
-use wire::error::reasons::UPGRADE_PENDING;
 use wire::exact;
 
 const COMPARISONS_MAX: usize = 64;
@@ -51,14 +50,6 @@ impl<T> Expr<T> {
                 Expr::Not(inner) | Expr::AnyItem(_, inner) => inner.contains(test),
                 Expr::Is(_) => false,
             }
-    }
-
-    /// Refuses `any(…)` unless format 5 is active, because older nodes cannot parse it.
-    pub fn check_supported(&self, has_format_5: bool) -> sdk::Result<()> {
-        if has_format_5 || !self.contains(&|part| matches!(part, Expr::AnyItem(..))) {
-            return Ok(());
-        }
-        Err(UPGRADE_PENDING.refuse("any() needs format 5, which becomes active once every node is upgraded"))
     }
 }
 

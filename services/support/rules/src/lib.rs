@@ -10,10 +10,8 @@ mod lookups;
 use lookups::Membership;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::public::Route;
-use sdk::{Cx, Error, Format, Read, Reason, Result, Row, Tx};
+use sdk::{Cx, Error, Read, Reason, Result, Row, Tx};
 use std::collections::BTreeSet;
-use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::limits::Bound;
 
 /// A rule is invalid, or two rules cover the same name. The detail says which.
@@ -156,9 +154,6 @@ pub fn check(rules: &[Rule]) -> Result<()> {
 /// Checks the rules and stores them in place of the old ones.
 pub fn store(tx: &mut Tx, rules: Vec<Rule>) -> Result<()> {
     check(&rules)?;
-    if !tx.is_active(Format::V5) && rules.iter().any(|rule| rule.lookup().is_some()) {
-        return Err(reasons::UPGRADE_PENDING.refuse("rules: a lookup needs every node to run release 0.1.2"));
-    }
     if rules.is_empty() { tx.delete(&RULES) } else { tx.put(&RULES, &rules) }
 }
 
@@ -184,7 +179,6 @@ pub struct Rights {
     rules: Vec<Rule>,
     user: EndUser,
     memberships: BTreeSet<Membership>,
-    has_format_6: bool,
 }
 
 /// The conditions under which an end user may write a name.
@@ -197,7 +191,7 @@ pub struct Writable {
 
 impl Rights {
     pub fn new(rules: Vec<Rule>, user: EndUser) -> Rights {
-        Rights { rules, user, memberships: BTreeSet::new(), has_format_6: false }
+        Rights { rules, user, memberships: BTreeSet::new() }
     }
 
     /// Asks `db` to evaluate the lookups in the rules that cover `names`. Until this is called, every access that
@@ -207,7 +201,6 @@ impl Rights {
         let needed = needed.flat_map(|(rule, found)| [&rule.read, &rule.write].map(|who| rule.membership(who, found)));
         let needed = needed.flatten().collect();
         self.memberships = lookups::confirm(cx, &self.user, needed).await?;
-        self.has_format_6 = cx.is_active(sdk::Format::V6);
         Ok(self)
     }
 
@@ -223,7 +216,7 @@ impl Rights {
     /// Fails unless the user may read every name that starts with `prefix`.
     pub fn list(&self, prefix: &str) -> Result<()> {
         let detail = "prefix: must start with the whole prefix of a rule that lets this caller read";
-        self.read(prefix).map_err(|_| self.refused_by("read", detail.into()))
+        self.read(prefix).map_err(|_| refused_by("read", detail.into()))
     }
 
     /// Fails unless the user may create, replace and delete `name`.
@@ -249,12 +242,12 @@ impl Rights {
 
     fn refusal(&self, verb: &str, name: &str) -> Error {
         let caller = if self.user.is_signed_in() { "this user" } else { "a caller who is not signed in" };
-        self.refused_by(verb, format!("no rule lets {caller} {verb} {name:?}"))
+        refused_by(verb, format!("no rule lets {caller} {verb} {name:?}"))
     }
+}
 
-    fn refused_by(&self, rule: &str, detail: String) -> Error {
-        FailedAt::attach(NOT_ALLOWED.because(detail), self.has_format_6, |failed_at| failed_at.rule = Some(rule.into()))
-    }
+fn refused_by(rule: &str, detail: String) -> Error {
+    NOT_ALLOWED.because(detail).with_failed_at(|failed_at| failed_at.rule = Some(rule.into()))
 }
 
 impl Writable {

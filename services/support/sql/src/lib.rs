@@ -88,8 +88,6 @@ pub enum FieldType {
 #[derive(Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Comparisons {
-    /// Whether times that are not in a column, such as the results of functions, are compared as instants.
-    pub as_instants: bool,
     /// The kinds of such fields, including `id`, by the names of the table and the field.
     pub columns: BTreeMap<(String, String), ColumnKind>,
 }
@@ -98,8 +96,6 @@ pub struct Comparisons {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ColumnKind {
-    /// A time that the server writes. It is compared as text, except with the times that SQL itself writes.
-    Stamp,
     /// An instant, in any spelling.
     Time,
     /// A date, which is compared as its midnight in UTC.

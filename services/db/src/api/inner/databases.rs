@@ -9,20 +9,20 @@ const STEP_RESULT: Bound = Bound::bytes(0, FIRST_STEP_BYTES_MAX);
 api_types! {
     /// Runs a transaction for a handler.
     pub struct ApplyRequest {
-        /// The transaction.
+        /// The transaction. Its writes' selections, `returning` and `keep_stamps` are in the fields below instead.
         pub transaction: TransactRequest,
         /// The end user who sent it. It is absent for an ordinary token.
         pub user: Option<Reader>,
-        /// The selection of each write, or none. This and the following fields need format 7.
+        /// The selection of each write, or none.
         #[schemars(transform = STEPS.on())]
         pub selections: Vec<Selection>,
-        /// Whether the reply has the records. Otherwise it has the bytes of a [`TransactResponse`].
+        /// Whether the reply has the records.
         pub returning: bool,
         /// Whether the records may bring their own times of creation and update.
         pub keep_stamps: bool,
     }
 
-    /// What a [`TableWriteV2`] adds to a [`TableWrite`].
+    /// The parts of a [`Write`] that find and test its record.
     pub struct Selection {
         /// The write's `where`.
         #[schemars(transform = QUERY.on())]
@@ -68,18 +68,10 @@ api_types! {
         pub is_used: bool,
     }
 
-    /// Works like [`BoundStepRequest`] for a table of a database, and also returns its warnings.
-    pub struct CheckedStepRequest {
-        /// The step to take.
-        pub step: StepRequest,
-        /// The query's parameters, its end user and its other inputs.
-        pub bindings: Bindings,
-    }
-
     /// Answers a `Read` of a database's table, or takes its first step if it needs several.
     pub struct BeginReadRequest {
         /// The read, with the id of its table. It has no `offset` and no `expand`.
-        pub read: ReadV3Request,
+        pub read: ReadRequest,
         /// The end user who reads. It is absent for an ordinary token.
         pub reader: Option<Reader>,
     }
@@ -105,18 +97,6 @@ api_types! {
         pub first_step: Bytes,
     }
 
-    /// The result of a step, with the warnings for its request.
-    pub struct CheckedStep {
-        /// The result of the step.
-        pub stepped: Stepped,
-        /// What in the request does not fit the schema.
-        pub warnings: Vec<String>,
-        /// Whether the average, minimum and maximum of nothing are null.
-        pub null_totals: bool,
-        /// Whether the groups without a value come last.
-        pub nulls_last: bool,
-    }
-
     /// Reads the current [`Access`] of a caller who watches a table of a database.
     pub struct AccessRequest {
         /// The id of the table.
@@ -130,7 +110,7 @@ api_types! {
         /// The values of the query's parameters.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
-        /// Whether the digest also covers the form of the records, after a [`FORM_MARK`]. This needs format 7.
+        /// Whether the digest also covers the form of the records, after a [`FORM_MARK`].
         pub with_form: bool,
     }
 
@@ -144,8 +124,6 @@ api_types! {
         /// A digest that changes with the related records and the time that the query and the rule depend on. It is
         /// empty if they depend on neither.
         pub related: String,
-        /// Whether the query or the rule uses `$now`.
-        pub uses_time: bool,
         /// The warnings for the query.
         pub warnings: Vec<String>,
     }
@@ -209,19 +187,18 @@ macro_rules! addressed {
 }
 
 addressed! {
-    table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest ChangesRequest InspectRequest FeedRequest;
+    table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest InspectRequest FeedRequest;
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest GetByIdRequest;
     table: UpdateVectorsRequest ReadTextsRequest StoreVectorsRequest;
-    part: BuildRequest LookRequest StepRequest IndexWordsRequest;
+    part: BuildRequest LookRequest IndexWordsRequest;
     read.table: BeginReadRequest;
-    step.part: BoundStepRequest CheckedStepRequest FindNearestRequest;
+    step.part: BoundStepRequest FindNearestRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
-    database: ReadTermsRequest TransactV2Request;
-    database: ImportRequest;
+    database: ReadTermsRequest ImportRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

@@ -3,12 +3,12 @@
 //! The directory maps an account's table names to ids. A table is stored in one or more entities, called its parts. The
 //! first part, the head, decides every write and forwards it to the part that stores the record.
 //!
-//! Nodes of different releases exchange these types, so their names and fields do not change.
+//! Commands are stored in messages, timers and idempotency records, so their names and bytes do not change.
 
 mod databases;
-mod format4;
 mod losses;
 mod pages;
+mod queries;
 mod restore;
 mod sql;
 mod survey;
@@ -17,9 +17,9 @@ mod vectors;
 mod watchers;
 
 pub use databases::*;
-pub use format4::*;
 pub use losses::*;
 pub use pages::*;
+pub use queries::*;
 pub use restore::*;
 pub use sql::*;
 pub use survey::*;
@@ -84,7 +84,36 @@ pub struct CommitRequest {
     pub table: String,
     /// The validated writes. A write without an id gets a new one.
     #[schemars(transform = WRITES.on())]
-    pub writes: Vec<Write>,
+    pub writes: Vec<CommitEntry>,
+}
+
+/// The parts of a [`Write`] that a standalone table applies, in the encoding of [`CommitRequest`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct CommitEntry {
+    /// The kind of write.
+    pub op: Op,
+    /// The id of the record.
+    #[schemars(transform = ID.on())]
+    pub id: String,
+    /// The new record or the fields to change, as the text of a JSON object.
+    #[schemars(transform = RECORD.on())]
+    pub record: String,
+    /// The top-level fields to remove, unless `record` sets them.
+    #[schemars(transform = FIELDS.on())]
+    pub unset: Vec<String>,
+    /// If this is not 0, the write happens only if the record has this version.
+    #[schemars(transform = VERSION.on())]
+    pub if_version: i64,
+}
+
+/// All writes have been made.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Committed {
+    /// The id of each write's record.
+    pub ids: Vec<String>,
+    /// The version of each write. It is 0 where there was nothing to delete.
+    pub versions: Vec<i64>,
 }
 
 /// Delete a record.
@@ -153,25 +182,6 @@ pub struct LimitRequest {
     /// The maximum number of rows that a query may read. 0 keeps the setting, which starts at 1,000,000.
     #[schemars(transform = SCAN_ROWS.on())]
     pub scan_rows: i64,
-}
-
-/// Reads the changes after a version.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ChangesRequest {
-    /// The id of the table.
-    #[schemars(transform = KEY.on())]
-    pub table: String,
-    /// The last version that the caller knows.
-    #[schemars(transform = VERSION.on())]
-    pub after: i64,
-}
-
-/// A batch of changes.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Changes {
-    /// The changes, oldest first.
-    pub changes: Vec<Change>,
 }
 
 /// Makes one part of a table store writes that the table's first part (the head) has accepted.
@@ -287,7 +297,7 @@ pub struct Other {
     pub mark: i64,
 }
 
-/// Runs one step of a query, which reads a bounded number of rows in one part of a table.
+/// What one step of a query reads, and where it continues.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StepRequest {
@@ -340,7 +350,7 @@ pub struct Stepped {
     /// The matches, in the requested order.
     pub hits: Vec<Hit>,
     /// The totals of this step's matches.
-    pub totals: AggregateResponse,
+    pub totals: Numbers,
     /// The plan and the cost of this step.
     pub plan: ExplainResponse,
     /// The id of the plan.
@@ -351,6 +361,23 @@ pub struct Stepped {
     pub others: Vec<Other>,
     /// The table's limit of rows per query, if this is the first step in the table's first part.
     pub scan_rows: i64,
+    /// What in the request may not do what was intended.
+    pub warnings: Vec<String>,
+}
+
+/// The totals of some numbers. They are all 0 if there are none.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Numbers {
+    /// How many numbers there are.
+    pub count: i32,
+    /// The sum of the numbers.
+    pub sum: f64,
+    /// The average of the numbers.
+    pub avg: f64,
+    /// The smallest number.
+    pub min: f64,
+    /// The largest number.
+    pub max: f64,
 }
 
 /// A record that matches.

@@ -12,8 +12,6 @@ api_types! {
 
     /// The terms of a database. They are empty if it does not exist.
     pub struct Terms {
-        /// Its edition.
-        pub edition: i32,
         /// The topic of each table that has one.
         pub topics: std::collections::BTreeMap<String, String>,
         /// The field that is embedded, of each table that has one.

@@ -1,4 +1,4 @@
-//! The internal requests that search and maintain the vectors of a table. They need format 7.
+//! The internal requests that search and maintain the vectors of a table.
 
 use super::*;
 

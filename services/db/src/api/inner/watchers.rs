@@ -15,7 +15,7 @@ api_types! {
         /// The order of the result, which may depend on related records.
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,
-        /// In a database, the id that a live page has beside its query. It is set since format 7.
+        /// The id that a live page has beside its query.
         #[schemars(transform = ID.on())]
         pub id: String,
     }

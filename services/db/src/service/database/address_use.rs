@@ -9,11 +9,9 @@ use sdk::prelude::*;
 use service_support_common::inner::call;
 
 pub async fn of_table(cx: Cx, req: UsesAddressRequest) -> Result<UsesAddressResponse> {
-    let Target { kind, name } = Target::resolve(&cx, req.table)?;
+    let Target { kind, name } = Target::resolve(req.table)?;
     let uses_address = match kind {
         Kind::Standalone => false,
-        // An older node cannot be asked, so assume that the rule uses the address.
-        Kind::Database if !cx.is_active(sdk::Format::V6) => true,
         Kind::Database => call(&cx, RuleUsesAddressRequest { table: name, has_paths: req.has_paths }).await?.is_used,
     };
     Ok(UsesAddressResponse::default().uses_address(uses_address))

@@ -3,9 +3,7 @@
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{
-    deletion, deletion_rows, events, migrations, misfits, schema_change, user_tables, vector_records, vector_upkeep,
-};
+use super::{deletion, deletion_rows, migrations, misfits, schema_change, user_tables, vector_records, vector_upkeep};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -14,7 +12,6 @@ use crate::service::table::kind::is_name;
 use crate::service::table::{part, restore};
 use crate::service::vector;
 use sdk::prelude::*;
-use wire::Edition;
 
 /// The vectors on one page of an export have at most this many numbers, which take about 1 MiB.
 const EXPORTED_NUMBERS_MAX: usize = 80_000;
@@ -41,22 +38,17 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
-    let (deletions, strict) = (deletion_rows::statuses(view)?, schema.source.strict);
+    let deletions = deletion_rows::statuses(view)?;
     let retired = schema.source.retired.iter().map(|(table, names)| (table.clone(), serde_json::json!(names)));
-    let edition = schema.source.edition;
-    let has_editions = edition != Edition::default() || Edition::NEWEST.check_format(|it| view.is_active(it)).is_ok();
     Ok(DescribeDatabaseResponse {
         lookups,
         tables,
         ready,
         states,
         deletions,
-        strict,
         retired: JsonObject(retired.collect()),
-        migrations: migrations::are_recorded(view).then_some(view.get_or_default(&migrations::RECORDED)?),
+        migrations: view.get_or_default(&migrations::RECORDED)?,
         restores: view.get_or_default(&migrations::RESTORES)?,
-        upgrades_events: events::can_upgrade(view),
-        edition: if has_editions { edition.year() } else { 0 },
     })
 }
 
@@ -117,12 +109,9 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
     // Rows that cannot be read must not prevent the restore that replaces them.
     let replaced = tombstones::before_restore(tx).unwrap_or(Replaced { tombstones: vec![], is_incomplete: true });
     tx.delete_all()?;
-    let mut warnings = vec![];
-    if tx.is_active(sdk::Format::V6) {
-        tx.put(&tombstones::REPLACED, &replaced)?;
-        warnings.extend(replaced.warning());
-    }
-    if let Some(point) = req.point.filter(|_| migrations::are_recorded(tx)) {
+    tx.put(&tombstones::REPLACED, &replaced)?;
+    let warnings = Vec::from_iter(replaced.warning());
+    if let Some(point) = req.point {
         tx.put(&migrations::RESTORING_TO, &point)?;
     }
     tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings })

@@ -7,12 +7,10 @@ use super::schema_syntax::bad;
 use super::{defaults, deletion_rows, events, marks, migrations, names, review};
 use crate::api::*;
 use crate::service::index::{State, indexed_names};
-use crate::service::query;
 use crate::service::record::field;
 use crate::service::record::upgrades::{self, UPGRADES, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::table::history;
-use sdk::Format;
 use sdk::prelude::*;
 use service_event::fields::{Alteration, FieldChange};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,22 +81,12 @@ fn check_names(table: &TableSchema) -> Result<()> {
 /// Upgrades the records and the indexes of a table. Returns whether there are new upgrades.
 pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSchema) -> Result<bool> {
     let (declared, place) = (&table.declared, format!("tables.{}", table.name));
-    let has_keys = |schema: &Schema| {
-        schema.source.tables.get(&table.name).is_some_and(|it| declared::KEYS.iter().any(|key| it.get(key).is_some()))
-    };
-    if !has_keys(schema) && !table.policy.defaults_backfill {
-        return Ok(false);
-    }
-    if !tx.is_active(Format::V6) && !old.is_some_and(has_keys) {
-        return Err(query::pending(&format!("{place}: renamed, backfill or dropped"), 6));
-    }
     let before = old.map(|old| old.declared(&table.name).clone()).unwrap_or_default();
-    let mut filled = declared.backfill.clone();
-    filled.retain(|name, _| before.backfill.keys().all(|known| declared.current(known) != name));
+    let mut filled = declared.new_backfills(&before);
     let mut unfit = table.bad_fields("", &filled)?.into_iter();
     if let Some(unfit) = unfit.find(|it| it.field.split('.').next().is_some_and(|name| filled.contains_key(name))) {
         let is_written = schema.source.tables[&table.name]["backfill"].get(field::first_name(&unfit.field)).is_some();
-        let key = if is_written || !table.policy.defaults_backfill { ".backfill." } else { ".schema: the default of " };
+        let key = if is_written { ".backfill." } else { ".schema: the default of " };
         return Err(bad(&format!("{place}{key}{}", unfit.field), unfit.problem));
     }
     let is_new = |name: &&String| before.dropped.iter().all(|known| declared.current(known) != *name);
@@ -225,12 +213,10 @@ fn replace_indexes(
             continue;
         };
         let is_enforced = index.unique && index.state == State::Ready && state.head.count > 0;
-        // Another edition may give the same index another name.
+        // Another field type may give the same index another name.
         let own = table.declared.keys(&index.field);
-        let is_same = |name: &String| {
-            *name == table.index_name(&own)
-                || old.is_some_and(|it| it.index_name(name) == own && it.policy != table.policy)
-        };
+        let is_same =
+            |name: &String| *name == table.index_name(&own) || old.is_some_and(|it| it.index_name(name) == own);
         if is_enforced && table.indexes.iter().any(|(name, is_unique)| *is_unique && is_same(name)) {
             let why = format!("new values of {name} could break the unique index {}. Use a migration", index.field);
             return Err(bad(&format!("tables.{}", table.name), why));
@@ -246,14 +232,10 @@ fn replace_indexes(
     Ok(())
 }
 
-/// Returns how many rows a query may read. While the index of a backfilled, renamed or typed field is being built,
+/// Returns how many rows a query may read. While the index of a backfilled, renamed or retyped field is being built,
 /// a query that would use it may have to read the whole table instead.
-pub fn scan_rows(schema: &Schema, table: &str, state: &TableState) -> i64 {
-    let declared = schema.declared(table);
-    let is_changed = |name: String| {
-        schema.policy.typed_values || declared.backfill.contains_key(&name) || declared.targets().contains(&name)
-    };
-    let building = state.own.indexes.iter().filter(|index| matches!(index.state, State::Building(_)));
-    let is_rebuilding = building.flat_map(|index| indexed_names(&index.field)).any(is_changed);
+pub fn scan_rows(state: &TableState) -> i64 {
+    let mut building = state.own.indexes.iter().filter(|index| matches!(index.state, State::Building(_)));
+    let is_rebuilding = building.any(|index| !indexed_names(&index.field).is_empty());
     state.head.scan_rows + if is_rebuilding { state.head.count } else { 0 }
 }

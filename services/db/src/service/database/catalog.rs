@@ -96,10 +96,15 @@ pub fn defined<'a>(rows: &impl Read, schema: &'a Schema, given: &str) -> Result<
 
 /// Like [`load`], for a public request that names a table. It fails if the table is standalone.
 pub fn load_for(rows: &impl Read, table: &str) -> Result<Rc<Schema>> {
+    check_in_database(table)?;
+    load(rows)
+}
+
+pub fn check_in_database(table: &str) -> Result<()> {
     if !table.contains('/') {
         return Err(BAD_TABLE.because(format!("table {table} is not in a database: give a name like shop/orders")));
     }
-    load(rows)
+    Ok(())
 }
 
 /// Returns the indexes that a table's definition lists, as they are written.

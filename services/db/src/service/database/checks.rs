@@ -23,16 +23,13 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
             let bindings = Bindings::default().params(check.params.clone()).reader(reader.cloned());
             visibility.need_rule(tx, &table)?;
             let request = schema.request(&table, request(check)?);
-            let has_order = !request.order_by.is_empty();
-            let is_reversed = has_order && order::is_reversed(&check.order_by, Direction::named(&check.order)?);
-            let bindings = bindings.has_two_directions(is_reversed);
             let asked = conditions::of_read(tx, &table, &request, &bindings, &mut visibility)?;
-            if holds(&tx.read_section(&table), check, conditions::place_nulls(schema, request)?, &asked, budget)? {
+            if holds(&tx.read_section(&table), check, order::with_nulls_last(request)?, &asked, budget)? {
                 return Ok(());
             }
             Err(CONFLICT.because(format!("what was read from {table} has changed")))
         };
-        verify().map_err(|error| of_check(tx, limits::explained(error, reader.is_some()), at))?;
+        verify().map_err(|error| of_check(limits::explained(error, reader.is_some()), at))?;
     }
     Ok(())
 }

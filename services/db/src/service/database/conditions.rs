@@ -1,25 +1,20 @@
-//! Turns the query, order and fields of a request into what a step evaluates, and its mistakes into warnings or, in a
-//! strict database, into a refusal.
+//! Turns the query, order and fields of a request into what a step evaluates, and its mistakes into a refusal.
 
-use super::parameters;
 use super::permissions::Visibility;
 use super::resolver::{Author, Findings, Followed, Resolver};
 use super::schema::{OnDelete, Reference, Schema};
 use super::shape::{ANY, NUMBER, TEXT};
 use super::vector_records;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
 use crate::service::query::budget::Budget;
 use crate::service::query::find;
 use crate::service::query::related::{Derived, Operand};
-use crate::service::query::{self, Query, order, terms, written};
+use crate::service::query::{self, Query, asked, order, parameters, terms};
 use crate::service::record::keys;
 use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
-use sdk::Format;
 use sdk::prelude::*;
 use serde_json::Map;
-use service_support_query::sort_key::Direction;
 use service_support_query::syntax::Expr;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -54,55 +49,9 @@ pub fn of_read(
     if bindings.reader.is_some() {
         query = query::simplify(Expr::All(vec![(*rule).clone(), query]));
     }
-    let mut warnings = warnings(rows, schema, &findings)?;
-    if ignores_query(schema, req, bindings) {
-        warnings.push(rules::QUERY_IGNORED.into());
-    } else {
-        warnings.extend(check_text(rows, schema, &req.query, &bindings.params)?);
-    }
-    if bindings.text.is_empty() {
-        written::check_order(&req.order_by, |format| rows.is_active(format))?;
-    }
-    if bindings.has_two_directions {
-        let why = "order: desc reverses what orderBy states. Write each direction in orderBy, and leave out order";
-        if schema.policy.refuses_two_directions {
-            return Err(BAD_ORDER.because(why));
-        }
-        warnings.push(why.into());
-    }
+    let warnings = warnings(&findings)?;
+    parameters::check(&req.query, &bindings.params.0)?;
     Ok(Asked { query, derived, warnings })
-}
-
-fn ignores_query(schema: &Schema, req: &StepRequest, bindings: &Bindings) -> bool {
-    rules::has_both(&req.id, &req.query) && !schema.policy.exact_ids && !bindings.joins_id_and_query
-}
-
-/// Checks the syntax and the parameters of a query that has been parsed, and returns their warnings.
-fn check_text(rows: &impl Read, schema: &Schema, query: &str, params: &JsonObject) -> Result<Vec<String>> {
-    written::check_query(query, |format| rows.is_active(format))?;
-    // A node of format 5 could not decode a stored reply that has warnings.
-    if rows.is_active(Format::V6) { parameters::check(schema, query, &params.0) } else { Ok(vec![]) }
-}
-
-/// Gives the keys of a request's order the database's default place for nulls.
-pub fn place_nulls(schema: &Schema, mut req: StepRequest) -> Result<StepRequest> {
-    if schema.policy.nulls_last {
-        req.order_by = order::with_nulls_last(&req.order_by, Direction::named(&req.order)?);
-    }
-    Ok(req)
-}
-
-/// Refuses a read that a node of format 5 has answered wrongly, if it was such a node that answered it.
-pub fn check_format_5(schema: &Schema, table: &str, req: &StepRequest, bindings: &Bindings) -> Result<()> {
-    let mut resolver = Resolver::new(schema, Time::default(), Author::Token);
-    if resolve(&mut resolver, schema, table, req, bindings).is_err() || resolver.findings.needs_format_6 {
-        return Err(pending());
-    }
-    Ok(())
-}
-
-fn pending() -> Error {
-    query::pending("a path through a reference, or a comparison with a field or $now,", 6)
 }
 
 fn resolve(
@@ -113,8 +62,7 @@ fn resolve(
     bindings: &Bindings,
 ) -> Result<(Query, Derived)> {
     let user = bindings.reader.as_ref().map(|reader| &*reader.user);
-    let parse = if ignores_query(schema, req, bindings) { rules::parse_asked } else { rules::parse_joined };
-    let asked = parse(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
+    let asked = asked::parse(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
     let query = resolver.query(table, if user.is_some() { query::simplify(asked) } else { asked })?;
     let mut derived = Derived::new();
     let mut add = |field: &str, operand: Operand| {
@@ -142,14 +90,10 @@ fn resolve(
 }
 
 /// Returns the warnings for a request, or the error with which it is refused.
-pub fn warnings(rows: &impl Read, schema: &Schema, findings: &Findings) -> Result<Vec<String>> {
+pub fn warnings(findings: &Findings) -> Result<Vec<String>> {
     match findings.problems.first() {
-        Some(problem) if schema.is_strict() => Err(problem.clone()),
-        _ if rows.is_active(Format::V6) => {
-            Ok(findings.problems.iter().map(|error| &error.detail).chain(&findings.remarks).cloned().collect())
-        }
-        _ if findings.needs_format_6 => Err(pending()),
-        _ => Ok(vec![]),
+        Some(problem) => Err(problem.clone()),
+        None => Ok(findings.remarks.clone()),
     }
 }
 
@@ -179,7 +123,8 @@ fn resolve_deletion(
 /// records that its query tests, the query is therefore replaced by the ids of the records that match now.
 pub fn check_deletion(tx: &Tx, schema: &Schema, table: &str, req: &mut DeleteWhereRequest) -> Result<Vec<String>> {
     let (query, findings) = resolve_deletion(schema, table, &req.query, &req.params, tx.now())?;
-    let warnings = [warnings(tx, schema, &findings)?, check_text(tx, schema, &req.query, &req.params)?].concat();
+    let warnings = warnings(&findings)?;
+    parameters::check(&req.query, &req.params.0)?;
     if !findings.followed.iter().any(|followed| is_changed_by_deletion(schema, table, followed)) {
         return Ok(warnings);
     }

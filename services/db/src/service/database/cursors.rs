@@ -1,9 +1,8 @@
-//! Keeps a cursor from outliving the meaning of its order, which the edition and the field types can change.
+//! Keeps a cursor from outliving the meaning of its order, which the field types can change.
 //!
-//! If types decide the order, each position that leaves the database ends in a mark of how its keys are compared. No
+//! If a request has an order, each position that leaves the database ends in a mark of how its keys are compared. No
 //! position is a prefix of another, so the mark does not affect their order.
 
-use super::schema::Schema;
 use crate::api::BAD_CURSOR;
 use crate::api::inner::{Hit, StepRequest};
 use crate::service::query::order;
@@ -17,9 +16,9 @@ const MARK_END: &[u8] = b"typed";
 pub struct Mark(Vec<u8>);
 
 impl Mark {
-    /// Returns the mark for a [typed request](Schema::request). It has no field names, so a cursor survives a rename.
-    pub fn of(schema: &Schema, req: &StepRequest) -> Mark {
-        if !schema.policy.typed_values || req.want == 0 || req.order_by.is_empty() || field::is_search(&req.order_by) {
+    /// Returns the mark for a [typed request](super::typed_request). It has no field names, so a cursor survives a rename.
+    pub fn of(req: &StepRequest) -> Mark {
+        if req.want == 0 || req.order_by.is_empty() || field::is_search(&req.order_by) {
             return Mark(vec![]);
         }
         let function = |key: &keys::Key| field::function(order::source(key)).map_or("", field::Function::name);
@@ -32,7 +31,7 @@ impl Mark {
         let after = &mut req.after.0;
         let fits = if self.0.is_empty() { !after.ends_with(MARK_END) } else { after.ends_with(&self.0) };
         if !fits && !after.is_empty() && !req.order_by.is_empty() {
-            return Err(BAD_CURSOR.because("cursor: another edition or field type has changed this order: start again"));
+            return Err(BAD_CURSOR.because("cursor: another field type has changed this order: start again"));
         }
         after.truncate(after.len().saturating_sub(self.0.len()));
         Ok(())

@@ -17,7 +17,7 @@ use service_event::fields::{DIGESTS, FieldChange};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of a table's definition that this module reads.
-pub const KEYS: [&str; 3] = ["renamed", "backfill", "dropped"];
+const KEYS: [&str; 3] = ["renamed", "backfill", "dropped"];
 
 const NAMES_MAX: usize = 100;
 /// A reply repeats a field's value for each of its old names.
@@ -35,9 +35,12 @@ pub struct Declared {
     /// would go unseen and a condition would take the field for missing.
     #[serde(skip)]
     pub retired: BTreeMap<String, String>,
-    /// The names in `fields` and `references`, if the policy lets them count as properties of the JSON Schema.
+    /// The names in `fields` and `references`, which count as properties of the JSON Schema.
     #[serde(skip)]
     pub admitted: BTreeSet<String>,
+    /// The fields of `backfill` that are there only because the JSON Schema gives them a default.
+    #[serde(skip)]
+    pub implied: BTreeSet<String>,
 }
 
 impl Declared {
@@ -99,6 +102,20 @@ impl Declared {
 
     pub fn is_dropped(&self, name: &str) -> bool {
         self.dropped.contains(self.current(name))
+    }
+
+    /// Returns the backfills that stored records have yet to get. A default that `before` had is not applied again, but
+    /// records can lack it all the same, so listing it in `backfill` is.
+    pub fn new_backfills(&self, before: &Declared) -> Map<String, Value> {
+        let is_applied = |name: &String| {
+            let mut known = before.backfill.keys().filter(|known| self.current(known) == name);
+            known.any(|known| self.implied.contains(name) || !before.implied.contains(known))
+        };
+        self.backfill
+            .iter()
+            .filter(|(name, _)| !is_applied(name))
+            .map(|(name, it)| (name.clone(), it.clone()))
+            .collect()
     }
 
     /// Returns the current names of the renamed fields.

@@ -1,7 +1,7 @@
 //! Brings the defaults of a JSON Schema to the records that are already stored.
 
 use super::declared::BACKFILL_BYTES_MAX;
-use super::fields::{self, Data};
+use super::fields::Data;
 use super::misfits;
 use super::schema::TableSchema;
 use super::schema_syntax::bad;
@@ -29,11 +29,11 @@ pub fn changes(
     filled: &mut Data,
 ) -> Result<Vec<FieldChange>> {
     let (part, mut changes) = (Part::load(rows)?, vec![]);
-    if !table.policy.defaults_backfill || part.count == 0 {
+    if part.count == 0 {
         return Ok(changes);
     }
     let place = format!("tables.{}.schema", table.name);
-    let applied = old.filter(|old| old.policy.defaults_backfill).map(|old| paths(old, table)).unwrap_or_default();
+    let applied = old.map(|old| paths(old, table)).unwrap_or_default();
     let mut bytes = 0;
     for (path, value) in all(&table.types.record) {
         let Some((name, outer)) = path.split_last() else { continue };
@@ -63,19 +63,6 @@ pub fn changes(
         return Err(bad(&place, format!("new defaults for stored records have at most {BACKFILL_BYTES_MAX} bytes")));
     }
     Ok(changes)
-}
-
-/// Warns of the new defaults that the policy keeps from the stored records.
-pub fn warnings(rows: &impl Read, old: Option<&TableSchema>, table: &TableSchema) -> Result<Vec<String>> {
-    let Some(old) = old.filter(|_| !table.policy.defaults_backfill) else { return Ok(vec![]) };
-    let (known, has_records) = (fields::defaults(old), Part::load(rows)?.count > 0);
-    let is_new = |name: &&String| known.keys().all(|other| table.declared.current(other) != *name);
-    let warning = |name: &String| {
-        format!("tables.{}: stored records do not get the default of {name}. List it in `backfill` too", table.name)
-    };
-    let defaults = fields::defaults(table);
-    let unfilled = defaults.keys().filter(|name| has_records && !table.declared.backfill.contains_key(*name));
-    Ok(unfilled.filter(is_new).map(warning).collect())
 }
 
 /// Returns the defaults within an object. That of a field comes before those within it.

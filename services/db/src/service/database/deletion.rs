@@ -90,7 +90,7 @@ pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWh
     let (status, began) = (DeletionStatus::default().id(tx.new_id()).table(table), tx.now());
     let (query, params) = (req.query, req.params);
     let mut deletion = Deletion { status, began, query, params, until, scanned: None, opened: vec![], survey: vec![] };
-    let pause = step(tx, &schema, &mut deletion)??;
+    step(tx, &schema, &mut deletion)??;
     let DeletionStatus { id, deleted, done, .. } = deletion.status.clone();
     if done {
         return Ok(DeleteWhereResponse { id: String::new(), deleted, done, warnings });
@@ -102,40 +102,41 @@ pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWh
     if let Some(oldest) = ended.first().filter(|_| ended.len() + running.len() >= KEPT_MAX) {
         tx.delete_at(&DELETIONS, &oldest.id)?;
     }
-    save(tx, &deletion, pause).map(|()| DeleteWhereResponse { id, deleted, done, warnings })
+    save(tx, &deletion, STEP_PAUSE).map(|()| DeleteWhereResponse { id, deleted, done, warnings })
 }
 
 pub fn delete_more(tx: &mut Tx, DeleteMoreRequest { id, .. }: DeleteMoreRequest) -> Result<Done> {
     if tx.get(&catalog::RESTORE)?.is_some() {
         return marks::continue_after(tx, &id, WAIT_PAUSE).map(|()| Done {});
     }
-    let (schema, mut pause, mut outcome) = (catalog::load(tx)?, STEP_PAUSE, None);
+    let (schema, mut outcome) = (catalog::load(tx)?, None);
     if let Some(cascade) = marks::running(tx)?.into_iter().find(|cascade| cascade.id == id) {
         outcome = cascade::advance(tx, &schema, cascade)?;
         if outcome.is_none() {
-            return marks::continue_after(tx, &id, pause).map(|()| Done {});
+            return marks::continue_after(tx, &id, STEP_PAUSE).map(|()| Done {});
         }
     }
     let Some(mut deletion) = tx.get_at(&DELETIONS, &id)? else { return Ok(Done {}) };
     match outcome {
         Some(outcome) if outcome.reason.is_empty() => deletion.status.deleted += i64::from(outcome.version > 0),
         Some(refused) => (deletion.status.done, deletion.status.failure) = (true, refused.detail),
-        None => match step(tx, &schema, &mut deletion)? {
-            Ok(next) => pause = next,
-            Err(refusal) => (deletion.status.done, deletion.status.failure) = (true, refusal.detail),
-        },
+        None => {
+            if let Err(refusal) = step(tx, &schema, &mut deletion)? {
+                (deletion.status.done, deletion.status.failure) = (true, refusal.detail);
+            }
+        }
     }
-    save(tx, &deletion, pause).map(|()| Done {})
+    save(tx, &deletion, STEP_PAUSE).map(|()| Done {})
 }
 
-/// Runs one step of a deletion. Returns the pause before the next one, or the refusal that ends the deletion. The writes
-/// that the step made before that refusal are safe to commit.
-fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<Duration>> {
+/// Runs one step of a deletion. The inner error is the refusal that ends the deletion. The writes that the step made
+/// before that refusal are safe to commit.
+fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<()>> {
     (deletion.opened, deletion.survey) = (vec![], vec![]);
     let transaction = Transaction::new(schema, None);
-    let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false, pause: STEP_PAUSE };
+    let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false };
     let next = match step.run(tx) {
-        Ok(()) => Ok(step.pause),
+        Ok(()) => Ok(()),
         Err(error) if error.is_refusal() && !step.is_writing => Err(limits::explained(error, false)),
         Err(error) => return Err(error),
     };
@@ -163,7 +164,6 @@ struct Step<'a> {
     /// Whether the changes for one record and its cascades are only partly written. An error must then roll back the
     /// whole command.
     is_writing: bool,
-    pause: Duration,
 }
 
 impl<'a> Step<'a> {
@@ -248,12 +248,7 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// A node of an earlier release would ignore the marks, so a large cascade waits for the end of an upgrade.
     fn begin_cascade(&mut self, tx: &mut Tx, table: &TableSchema, root: String) -> Result<()> {
-        if !tx.is_active(sdk::Format::V6) {
-            self.pause = WAIT_PAUSE;
-            return references::check_unprotected(tx, self.schema, &table.name, &root);
-        }
         let (id, table) = (self.deletion.status.id.clone(), table.name.clone());
         Cascade { id, is_part_of_query: true, table, root, ..Default::default() }.begin(tx, self.schema)
     }

@@ -13,10 +13,10 @@ pub(super) const KEPT_MAX: usize = 20;
 
 #[derive(Serialize, Deserialize)]
 pub struct Deletion {
-    pub(super) status: DeletionStatus,
-    pub(super) began: Time,
-    pub(super) query: String,
-    pub(super) params: JsonObject,
+    pub status: DeletionStatus,
+    pub began: Time,
+    pub query: String,
+    pub params: JsonObject,
     /// The table's version when the deletion began. Records that are created later are not deleted.
     pub(super) until: i64,
     /// The `created` version up to which the table has been scanned. It is `None` while a query finds the records
@@ -27,7 +27,7 @@ pub struct Deletion {
     pub(super) survey: Vec<(String, String, usize, Bytes)>,
 }
 
-pub(super) fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
+pub fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
     let mut all: Vec<_> = rows.scan(&DELETIONS).take(KEPT_MAX)?.into_iter().map(|(_, deletion)| deletion).collect();
     all.sort_by_key(|deletion| deletion.began.0);
     for Deletion { status, .. } in &mut all {
@@ -52,7 +52,7 @@ pub fn statuses(rows: &impl Read) -> Result<Vec<DeletionStatus>> {
     Ok(statuses)
 }
 
-pub(super) fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
+pub fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
     let id = &deletion.status.id;
     tx.put_at(&DELETIONS, id, deletion)?;
     if deletion.status.done { tx.cancel_timer(&timer(id)) } else { marks::continue_after(tx, id, pause) }

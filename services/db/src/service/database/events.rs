@@ -4,7 +4,6 @@
 use super::catalog;
 use super::schema::{Schema, Setter, TableSchema};
 use crate::api::BAD_RECORD;
-use crate::service::query;
 use crate::service::record::stored::Record;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
@@ -136,41 +135,26 @@ impl Events {
         }
         for (topic, events) in self.by_topic {
             for events in events.chunks(EVENTS_AT_ONCE) {
-                tx.send(PublishBatchRequest { topic: topic.clone(), events: events.to_vec() })?.or_parked();
+                tx.send(PublishBatchRequest::default().topic(topic.clone()).events(events.to_vec()))?.or_parked();
             }
         }
         Ok(())
     }
 }
 
-/// Checks the triggers of a new schema, and records which of its tables have had triggers.
-pub fn admit_triggers(rows: &impl Read, old: Option<&Schema>, schema: &mut Schema) -> Result<()> {
+/// Records in a new schema which of its tables have had triggers.
+pub fn note_triggers(old: Option<&Schema>, schema: &mut Schema) {
     let mut triggered = old.map(|old| old.source.triggered.clone()).unwrap_or_default();
-    for name in schema.tables.keys() {
-        let is_first = schema.source.tables[name].get("triggers").is_some() && triggered.insert(name.clone());
-        // Gate: declared triggers.
-        if is_first && !rows.is_active(sdk::Format::V7) {
-            return Err(query::pending(&format!("tables.{name}: a declared trigger"), 7));
-        }
-    }
+    let declaring = schema.source.tables.iter().filter(|(_, table)| table.get("triggers").is_some());
+    triggered.extend(declaring.map(|(name, _)| name.clone()));
     let names = schema.names();
     triggered.retain(|name| names.contains(name.as_str()));
     schema.source.triggered = triggered;
-    Ok(())
-}
-
-/// Returns whether topics can apply an alteration to their events.
-pub fn can_upgrade(rows: &impl Read) -> bool {
-    // Gate: upgrades of waiting events.
-    rows.is_active(sdk::Format::V7)
 }
 
 /// Has the table's topic apply an alteration to the events that it holds. `SetSchema` waits for these messages, so
 /// code that is deployed after it gets no event in the old form.
 pub fn upgrade(tx: &mut Tx, old: &Schema, table: &TableSchema, alteration: &Alteration) -> Result<()> {
-    if !can_upgrade(tx) {
-        return Ok(());
-    }
     let request = UpgradeEventsRequest::default().table(format!("{}{}", tx.key(), table.name));
     let request = request.alteration(serde_json::json!(alteration).to_string());
     let definitions = old.tables.get(&table.name).into_iter().chain([table]);

@@ -36,9 +36,6 @@ pub fn of_databases(mut service: Service) -> Service {
         "tables": tables,
         "ready": true,
         "states": states,
-        "migrations": [],
-        "upgrades_events": true,
-        "edition": 2026,
     });
     service = example::<DescribeDatabaseRequest>(service, "Describe the database", shop.clone(), response);
     service =
@@ -47,11 +44,15 @@ pub fn of_databases(mut service: Service) -> Service {
     let records = json!([{"id": "1", "item": "jam"}]);
     let response = json!({"table": "orders", "ids": ["1"], "records": records, "cursor": "stock/0"});
     service = example::<ExportDatabaseRequest>(service, "Export the first page of records", shop.clone(), response);
-    service = example::<ValidateRecordsRequest>(service, "Find the records that do not fit", orders, json!({}));
+    service = example::<ValidateRecordsRequest>(service, "Find the records that do not fit", orders.clone(), json!({}));
 
     let records = json!([{"buyer": "ann"}, {"buyer": "bob"}]);
     let request = json!({"table": "shop/orders", "rule": "buyer == $user", "user": "ann", "records": records});
     service = example::<TryRuleRequest>(service, "Try a rule as a user", request, json!({"allowed": [true, false]}));
+
+    let request = json!({"table": "shop/orders", "read": "buyer == $user"});
+    service = example::<SetRulesRequest>(service, "Let users read their own orders", request, json!({}));
+    service = example::<ReadRulesRequest>(service, "Show the rules", orders, json!({"read": "buyer == $user"}));
 
     let request = json!({"database": "shop", "name": "shop/0001-seed"});
     service = example::<RecordMigrationRequest>(service, "Record that a migration has run", request, json!({}));
@@ -80,29 +81,30 @@ pub fn of_databases(mut service: Service) -> Service {
 fn of_complete_writes(mut service: Service) -> Service {
     let schema = json!({"properties": {"name": {"type": "string"}, "uses": {"type": "integer", "default": 0}}});
     let tables = json!({"tags": {"schema": schema, "indexes": [{"fields": ["name"], "unique": true}]}});
-    let request = json!({"database": "blog", "edition": 2027, "tables": tables});
+    let request = json!({"database": "blog", "tables": tables});
     let response = json!({"changed": true, "ready": true});
-    service = example::<SetSchemaRequest>(service, "Create a database of edition 2027", request, response);
+    service =
+        example::<SetSchemaRequest>(service, "Create a database with a default and a unique index", request, response);
 
     let tag = |uses: i32| json!({"id": "1", "name": "jam", "uses": uses});
     let request = json!({"table": "blog/tags", "id": "1", "record": {"name": "jam"}, "returning": true});
     let response = json!({"id": "1", "version": 1, "record": tag(0)});
-    service = example::<CreateV2Request>(service, "Create a record and get its defaults", request, response);
+    service = example::<CreateRequest>(service, "Create a record and get its defaults", request, response);
 
     let request = json!({"table": "blog/tags", "id": "1", "increment": {"uses": 1}, "where": "uses < 10"});
-    service = example::<UpdateV2Request>(service, "Count up to a limit", request, json!({"version": 2}));
+    service = example::<UpdateRequest>(service, "Count up to a limit", request, json!({"version": 2}));
 
     let record = json!({"name": "jam", "uses": 2});
     let write = json!({"op": "upsert", "on": ["name"], "id": "2", "record": record, "where": "uses < 2"});
     let request = json!({"table": "blog/tags", "writes": [write]});
     let response = json!({"ids": ["1"], "versions": [3]});
-    service = example::<BatchV2Request>(service, "Upsert by a unique field", request, response);
+    service = example::<BatchRequest>(service, "Upsert by a unique field", request, response);
 
     let write = json!({"op": "update", "table": "tags", "id": "1", "increment": {"uses": -2}, "where": "uses >= 2"});
     let request = json!({"database": "blog", "writes": [write], "returning": true});
     let response = json!({"ids": ["1"], "versions": [4], "records": [tag(0)]});
-    service = example::<TransactV2Request>(service, "Get the records that a transaction wrote", request, response);
+    service = example::<TransactRequest>(service, "Get the records that a transaction wrote", request, response);
 
     let request = json!({"table": "blog/tags", "id": "1", "where": "uses == 0"});
-    example::<DeleteV2Request>(service, "Delete a record only if it is unused", request, json!({}))
+    example::<DeleteRequest>(service, "Delete a record only if it is unused", request, json!({}))
 }

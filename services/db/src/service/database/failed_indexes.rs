@@ -27,7 +27,7 @@ type ByIndex = BTreeMap<String, BTreeMap<SortKey, String>>;
 
 impl NewValues {
     pub fn note(&mut self, tx: &Tx, table: &TableSchema, id: &str, old: Option<&Data>, new: &Data) -> Result<()> {
-        if !table.policy.refuses_hazards || !table.indexes.iter().any(|(_, is_unique)| *is_unique) {
+        if !table.indexes.iter().any(|(_, is_unique)| *is_unique) {
             return Ok(());
         }
         for index in Part::load(&tx.read_section(&table.name))?.indexes.into_iter().filter(|it| it.has_failed()) {

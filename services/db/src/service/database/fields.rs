@@ -1,6 +1,7 @@
 //! Computes the fields of a written record: the caller's changes, the defaults, and the fields that the server sets.
 
 use super::schema::{Setter, TableSchema};
+use super::typed_values;
 use super::validator::Defaults;
 use crate::api::*;
 use crate::service::query::rule::User;
@@ -8,6 +9,7 @@ use crate::service::record::{decimal, field};
 use sdk::prelude::*;
 use serde_json::{Map, Number, Value};
 use service_support_query::sort_key::compare_numbers;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use time::OffsetDateTime;
 use wire::exact;
@@ -18,12 +20,12 @@ pub type Data = Map<String, Value>;
 const VALUES_MAX: usize = 100;
 
 /// Returns whether a write computes a field from its stored value.
-pub fn has_operators(write: &TableWrite) -> bool {
+pub fn has_operators(write: &Write) -> bool {
     [&write.increment, &write.add, &write.remove].iter().any(|fields| !fields.0.is_empty())
 }
 
 /// Makes the checks of `increment`, `add` and `remove` that need no stored rows.
-pub fn check_operators(write: &TableWrite) -> Result<()> {
+pub fn check_operators(write: &Write) -> Result<()> {
     let bad = |name: &str, why: &str| Err(BAD_RECORD.because(format!("{name}: {why}")));
     if write.op == Op::Delete && has_operators(write) {
         return bad("op", "a deletion cannot have increment, add or remove");
@@ -64,7 +66,7 @@ pub fn completed(table: &TableSchema, old: &Data) -> Data {
 }
 
 /// Returns whether a write sets or unsets a top-level field.
-pub fn is_named(write: &TableWrite, name: &str) -> bool {
+pub fn is_named(write: &Write, name: &str) -> bool {
     write.record.0.contains_key(name) || write.unset.iter().any(|other| other == name)
 }
 
@@ -81,7 +83,7 @@ fn new_objects_with_defaults(table: &TableSchema, old: &Data, written: &Data) ->
 }
 
 /// Returns the record that the caller asks for. A new record also gets its defaults, and so may a new object.
-pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) -> Result<Data> {
+pub fn requested(table: &TableSchema, old: Option<&Data>, write: &Write) -> Result<Data> {
     let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
     data.retain(|name, _| !write.unset.contains(name));
     if data.is_empty() {
@@ -93,7 +95,7 @@ pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) ->
         table.fill_defaults(&mut data, Defaults::All);
         table.declared.fill(&mut data);
     }
-    if let Some(old) = old.filter(|_| table.policy.defaults_backfill) {
+    if let Some(old) = old {
         data.extend(new_objects_with_defaults(table, old, &write.record.0));
     }
     for (name, by) in &write.increment.0 {
@@ -144,7 +146,7 @@ fn is_same(a: &Value, b: &Value) -> bool {
 
 /// Returns the first stamped time to which a write gives a value of its own. The `updated_at` of a stored record does
 /// not count, because every older copy of the record has another.
-pub fn supplied_stamp<'a>(table: &'a TableSchema, old: Option<&Data>, write: &TableWrite) -> Option<&'a String> {
+pub fn supplied_stamp<'a>(table: &'a TableSchema, old: Option<&Data>, write: &Write) -> Option<&'a String> {
     let time = |data: &Data, name: &str| {
         data.get(name)
             .filter(|value| !value.is_null())
@@ -171,6 +173,19 @@ pub fn stamp(table: &TableSchema, old: Option<&Data>, given: &Data, new: &mut Da
             new.insert(name.clone(), value.into());
         }
     }
+}
+
+/// Returns a written record in the form in which it is validated. A stamp of a stored record may not be a time. No
+/// ordinary write can correct it, so it counts as valid while it is left alone.
+pub fn to_validate<'a>(table: &TableSchema, old: Option<&Data>, new: &'a Data, now: Time) -> Cow<'a, Data> {
+    let mut validated = Cow::Borrowed(new);
+    for (name, declared) in table.types.fields().filter(|(_, declared)| declared.is_stamped) {
+        let kept = old.and_then(|old| old.get(name)).filter(|held| !held.is_null() && new.get(name) == Some(held));
+        if kept.is_some_and(|held| typed_values::problem(declared, held).is_some()) {
+            validated.to_mut().insert(name.into(), timestamp(now).into());
+        }
+    }
+    validated
 }
 
 /// Formats a time as RFC 3339 with a fixed width, so that such strings sort chronologically.

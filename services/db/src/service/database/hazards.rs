@@ -1,11 +1,11 @@
-//! The parts of a new schema that do not protect what they seem to. The policy decides whether they are refused.
+//! The parts of a new schema that do not protect what they seem to.
 
 use super::schema::{Schema, TableSchema};
 use super::{names, shape, tombstones};
 use crate::service::table::part::Part;
 use sdk::{Read, Result};
 use serde_json::Value;
-use service_support_query::field_types::{FieldType, Kind};
+use service_support_query::field_types::{FieldType, TableTypes};
 use std::collections::BTreeSet;
 
 /// Describes the hazards of `schema`, which replaces `old`.
@@ -21,17 +21,14 @@ pub fn of(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec
             format!("{place}: the default of {path} has no effect in a list. Give the items a schema without it")
         }));
     }
-    // Otherwise every table that is left out has a warning already.
-    if schema.policy.refuses_hazards {
-        for table in old.iter().flat_map(|old| old.tables.values()) {
-            found.extend(missed_by_deletions(rows, schema, table)?);
-        }
+    for table in old.iter().flat_map(|old| old.tables.values()) {
+        found.extend(missed_by_deletions(rows, schema, table)?);
     }
     Ok(found)
 }
 
-/// Warns that a new edition can change which stored records a rule or lookup matches. `tested` has the tables and the
-/// top-level fields that it tests.
+/// Warns that a new type, format or default can change which stored records a rule or lookup matches. `tested` has the
+/// tables and the top-level fields that it tests.
 pub fn of_adoption(
     rows: &impl Read,
     old: Option<&Schema>,
@@ -39,22 +36,21 @@ pub fn of_adoption(
     place: &str,
     tested: &[(String, String)],
 ) -> Result<Vec<String>> {
-    let Some(old) = old.filter(|old| !old.policy.typed_values && schema.policy.typed_values) else { return Ok(vec![]) };
     let mut found = vec![];
     for (table, name) in BTreeSet::from_iter(tested) {
-        let Some(field) = schema.tables.get(table).and_then(|table| table.types.get(name)) else { continue };
-        let change = if field.default.is_some() && !old.declared(table).backfill.contains_key(name) {
-            "whose default now reaches the stored records that lack it"
-        } else if matches!(field.kind(), Kind::Time | Kind::Date) && !field.is_stamped {
-            "whose stored values now match a comparison only if they are valid times"
-        } else {
-            continue;
-        };
+        let Some(change) = old.and_then(|old| change_of(old, schema, table, name)) else { continue };
         if Part::load(&rows.read_section(table))?.count > 0 {
             found.push(format!("{place}: may match other records than before. It tests {table}.{name}, {change}"));
         }
     }
     Ok(found)
+}
+
+fn change_of(old: &Schema, schema: &Schema, table: &str, name: &str) -> Option<&'static str> {
+    let (new, undeclared) = (schema.tables.get(table)?, TableTypes::default());
+    let before = old.tables.get(table).map_or(&undeclared, |table| &table.types);
+    let is_filled = new.declared.new_backfills(old.declared(table)).contains_key(name);
+    new.types.change_since(before, name).or(is_filled.then_some("which the stored records that lack it are given"))
 }
 
 fn advice(keyword: &str, value: &Value) -> Option<&'static str> {

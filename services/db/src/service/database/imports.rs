@@ -18,7 +18,7 @@ const WRITTEN: &str = "written";
 
 pub fn import(tx: &mut Tx, req: ImportRequest) -> Result<ImportResponse> {
     let schema = catalog::load(tx)?;
-    let positions = Positions::in_command(tx, req.writes.len());
+    let positions = Positions::among(req.writes.len());
     let mut statuses = vec![];
     for (at, write) in req.writes.iter().enumerate() {
         let status = status(tx, &schema, write, req.restore_deleted).map_err(|error| positions.write(error, at))?;
@@ -31,18 +31,22 @@ pub fn import(tx: &mut Tx, req: ImportRequest) -> Result<ImportResponse> {
             section.put_at(&IMPORTED, &digest, &())?;
         }
     }
-    let transaction = unparsed::recode(&TransactRequest::default().database(req.database).writes(req.writes))?;
-    let request = bodies::Apply::default().transaction(transaction).keep_stamps(true);
+    let transaction: bodies::Transact =
+        unparsed::recode(&TransactRequest::default().database(req.database).writes(req.writes))?;
+    let request = bodies::Apply::from(transaction).keep_stamps(true);
     let versions = transact::run_some(tx, request, false, &|at| statuses[at] == WRITTEN)?.versions;
     Ok(ImportResponse { statuses, versions })
 }
 
-fn status(tx: &Tx, schema: &Schema, write: &TableWrite, restore_deleted: bool) -> Result<&'static str> {
+fn status(tx: &Tx, schema: &Schema, write: &Write, restore_deleted: bool) -> Result<&'static str> {
     if write.id.is_empty() {
         return Err(BAD_ID.because("id: an import needs the id of each record"));
     }
     if write.op == Op::Delete {
         return Err(BAD_RECORD.because("op: an import cannot delete records"));
+    }
+    if !write.r#where.is_empty() || !write.on.is_empty() {
+        return Err(BAD_RECORD.because("an import finds its records by their ids, and cannot have `where` or `on`"));
     }
     let section = tx.read_section(&catalog::defined(tx, schema, &write.table)?.name);
     Ok(match part::record(&section, &write.id)? {
@@ -53,7 +57,7 @@ fn status(tx: &Tx, schema: &Schema, write: &TableWrite, restore_deleted: bool) -
 }
 
 /// Such a write would only give the record a new `updated_at`.
-fn changes_nothing(write: &TableWrite, held: &Record) -> Result<bool> {
+fn changes_nothing(write: &Write, held: &Record) -> Result<bool> {
     let held = stored::object(&held.json)?;
     let only_sets = write.unset.is_empty() && write.if_version == 0 && !fields::has_operators(write);
     Ok(only_sets && write.record.0.iter().all(|(name, value)| held.get(name) == Some(value)))

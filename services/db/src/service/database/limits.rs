@@ -1,7 +1,7 @@
 //! How much one transaction may read and write, and the error for exceeding that.
 
 use crate::api::*;
-use crate::service::access::rules::hide_table;
+use crate::service::access::hide_table;
 use crate::service::query::budget::Budget;
 use crate::service::record::stored::Record;
 use sdk::prelude::*;

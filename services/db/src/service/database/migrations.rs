@@ -1,7 +1,7 @@
 //! What a database knows about its migrations, so that a push can tell which of them a restore has undone.
 //!
 //! A [conversion](super::conversion) is recorded with its table. This module records the other migrations, and the
-//! restores. Its rows are written since format 7.
+//! restores.
 
 use super::catalog;
 use crate::api::*;
@@ -20,12 +20,6 @@ pub static UNWRITTEN: Row<(Time, i64)> = Row::new("unwritten");
 /// Beyond this number, the oldest names are forgotten.
 const RECORDED_MAX: usize = 1000;
 const RESTORES_MAX: usize = 100;
-
-/// Returns whether the rows of this module may be written.
-pub fn are_recorded(rows: &impl Read) -> bool {
-    // Gate: a database's record of migrations and restores.
-    rows.is_active(sdk::Format::V7)
-}
 
 pub fn record(tx: &mut Tx, req: RecordMigrationRequest) -> Result<RecordMigrationResponse> {
     catalog::load(tx)?;

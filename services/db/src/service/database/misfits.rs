@@ -39,7 +39,7 @@ pub struct Progress {
 /// Begins to check the records of the table in this section.
 pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()> {
     let is_rewritten = upgrades::of(tx)?.iter().all(Upgrade::is_finished);
-    let has_stamps = table.policy.typed_values && table.types.fields().any(|(_, field)| field.is_stamped);
+    let has_stamps = table.types.fields().any(|(_, field)| field.is_stamped);
     let has_checks = table.json_schema.is_some() || !table.references.is_empty() || has_stamps;
     if state.head.count == 0 || (!has_checks && is_rewritten) {
         return forget(tx);

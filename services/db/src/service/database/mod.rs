@@ -7,7 +7,6 @@
 //! | Module | Job |
 //! |---|---|
 //! | [`schema`], [`schema_parser`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
-//! | [`policy`] | Turns the edition into named rules. |
 //! | [`typed_values`], [`typed_write`], [`typed_query`], [`typed_request`] | Apply the types of fields. |
 //! | [`nested_names`] | Finds undeclared names inside objects. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
@@ -64,15 +63,13 @@ mod names;
 mod near;
 mod nested_names;
 mod old_names;
-pub mod parameters;
 mod partial_index;
 pub mod permissions;
-pub mod policy;
 mod rates;
 pub mod reads;
 pub mod references;
 pub mod resolver;
-mod review;
+pub mod review;
 pub mod routing;
 pub mod schema;
 pub mod schema_change;
@@ -80,7 +77,7 @@ mod schema_parser;
 mod schema_syntax;
 mod screen;
 mod selection;
-mod shape;
+pub mod shape;
 mod shortcut;
 pub mod submit;
 mod tombstones;
@@ -189,7 +186,6 @@ pub fn register(service: Service) -> Service {
         .query(admin::locate)
         .command(admin::begin_restore)
         .command(admin::finish_restore)
-        .query(reads::checked_step)
         .query(shortcut::begin)
         .handler(shortcut::finish)
         .shortcut::<_, _, super::unparsed::FinishRead>(shortcut::rewrite)
@@ -215,8 +211,8 @@ pub fn register(service: Service) -> Service {
         .command(|tx, req| routing::command(tx, req, embedding::store_vectors))
         .surveyed(vector::STATE.name(), vector_upkeep::missing)
         .user_handler(Audience::Anybody, submit::user_transact)
-        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, wire::edition::BAD_EDITION, RESTORING, TABLE_IN_USE])
-        .refuses::<TransactRequest>(TRANSACT_ERRORS)
+        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
+        .refuses::<TransactRequest>([TRANSACT_ERRORS, &[CONDITION_FAILED, BAD_PATH]].concat().leak())
         .refuses::<ImportRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<RecordMigrationRequest>(MISSING)

@@ -33,8 +33,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         let problem = format!("{} is the vector of {}, which only `near` can compare", names[0], table.name);
         return Named { types: 0, is_declared: true, problem: Some((problem, String::new())) };
     }
-    let kind =
-        table.types.get(&names[0]).filter(|_| names.len() == 1 && table.policy.typed_values).map(FieldType::kind);
+    let kind = table.types.get(&names[0]).filter(|_| names.len() == 1).map(FieldType::kind);
     match kind {
         Some(Kind::IntegerId) => return Named { types: TEXT | NUMBER, is_declared: true, problem: None },
         Some(Kind::Id | Kind::Time | Kind::Date) => return Named { types: TEXT, is_declared: true, problem: None },
@@ -51,7 +50,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     }
     let undeclared = match table.types.openness != Openness::Open && table.refuses_name(&names[0]) {
         true => Some((0, &table.types.record)),
-        false => nested_names::undeclared_in_path(&table.types, &names).filter(|_| table.policy.closes_tables),
+        false => nested_names::undeclared_in_path(&table.types, &names),
     };
     if let Some((at, object)) = undeclared {
         let meant = shape::nearest(&names[at], object.fields().map(|(name, _)| name), 1 + names[at].len() / 3);
@@ -75,7 +74,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
 
 /// Whether a table asks to take any name, so that one which resembles a declared name gets only a warning.
 pub fn is_opened(table: &TableSchema) -> bool {
-    table.policy.closes_tables && shape_of(table).0["additionalProperties"] == true
+    shape_of(table).0["additionalProperties"] == true
 }
 
 /// Returns the property for which a name in `fields` or `references` seems to be a typing mistake. `written` is the

@@ -67,9 +67,9 @@ impl Declared {
     /// caller may read it, and is called only if the digests do not show which copy was edited.
     pub fn write<'a, 'b>(
         &self,
-        given: &'a TableWrite,
+        given: &'a Write,
         mut readable: impl FnMut() -> Result<Option<&'b Data>>,
-    ) -> Result<Cow<'a, TableWrite>> {
+    ) -> Result<Cow<'a, Write>> {
         if self.renamed.is_empty() && self.dropped.is_empty() && self.retired.is_empty() {
             return Ok(Cow::Borrowed(given));
         }

@@ -1,12 +1,10 @@
 //! The `where` of a unique index in a table's definition.
 
-use super::schema::{OnDelete, Schema, Setter, TableSchema};
+use super::schema::{OnDelete, Setter, TableSchema};
 use crate::api::BAD_SCHEMA;
 use crate::service::index::condition::Condition;
 use crate::service::index::{FieldIndex, definition};
-use crate::service::query;
 use crate::service::record::field::{self, Function};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::field_types::{FieldType, Kind};
 
@@ -14,7 +12,7 @@ use service_support_query::field_types::{FieldType, Kind};
 const CONDITION_BYTES_MAX: usize = 512;
 
 /// Returns the name of a partial index. It spells out the fields' types, so the index is built again if they change.
-pub fn name(table: &TableSchema, keys: &str, is_unique: bool, written: &str) -> Result<String> {
+pub fn name(table: &mut TableSchema, keys: &str, is_unique: bool, written: &str) -> Result<String> {
     let bad = |why: &str| BAD_SCHEMA.because(format!("the `where` of the index {keys} {why}"));
     let invalid = |error: Error| bad(&format!("must compare fields with constants: {}", error.detail));
     if !is_unique {
@@ -26,7 +24,7 @@ pub fn name(table: &TableSchema, keys: &str, is_unique: bool, written: &str) -> 
     let mut quoted = None;
     let text = Condition::parse(written.trim()).map_err(invalid)?.with_fields(|field, values| {
         let field = table.declared.field(field);
-        let is_typed = table.policy.typed_values && values.iter().any(|value| !value.is_null());
+        let is_typed = values.iter().any(|value| !value.is_null());
         match table.type_at(&field).map(FieldType::kind).filter(|_| is_typed && field::function(&field).is_none()) {
             Some(Kind::Time | Kind::Date) => Function::Instant.of(&field),
             Some(Kind::IntegerId) => Function::Integer.of(&field),
@@ -38,7 +36,8 @@ pub fn name(table: &TableSchema, keys: &str, is_unique: bool, written: &str) -> 
         }
     });
     if let Some(field) = quoted {
-        return Err(bad(&format!("compares {field} with text: remove the quotes")));
+        let problem = bad(&format!("compares {field} with text: remove the quotes")).detail;
+        table.problems.push(format!("tables.{}: {problem}", table.name));
     }
     for path in Condition::parse(&text).map_err(invalid)?.paths() {
         let (name, rest) = field::split_first(&path);
@@ -70,18 +69,6 @@ pub fn check_replaced(table: &TableSchema, indexes: &[FieldIndex]) -> Result<()>
                 table.name, index.field
             )));
         }
-    }
-    Ok(())
-}
-
-/// Refuses the first partial index of a database while some node could not parse it.
-pub fn check_supported(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<()> {
-    let has_one = |schema: &Schema| {
-        schema.tables.values().flat_map(|table| &table.indexes).any(|(name, _)| definition::is_partial(name))
-    };
-    // Gate: partial indexes.
-    if !rows.is_active(Format::V7) && has_one(schema) && !old.is_some_and(has_one) {
-        return Err(query::pending("an index with `where`", 7));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, TableSchema};
 use super::{catalog, marks, shape, tombstones};
 use crate::api::{inner::*, *};
-use crate::service::access::rules::not_allowed;
+use crate::service::access::not_allowed;
 use crate::service::query::budget::Budget;
 use crate::service::query::relations::Relations;
 use crate::service::query::rule::{self, Keys, User};

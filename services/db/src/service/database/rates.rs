@@ -37,12 +37,6 @@ pub fn parse(place: &str, written: Value) -> Result<Vec<String>> {
     Ok(texts)
 }
 
-/// Refuses a schema that an older node could not read.
-pub fn check_format(tx: &Tx, schema: &Schema) -> Result<()> {
-    let has_limits = schema.source.tables.values().any(|table| table.get("limits").is_some());
-    if has_limits { limits::check_format(|format| tx.is_active(format)) } else { Ok(()) }
-}
-
 /// Counts the records that an end user has created in each table.
 pub fn count_created(tx: &mut Tx, schema: &Schema, user: &Reader, created: &BTreeMap<&str, u32>) -> Result<()> {
     for (&table, &records) in created {

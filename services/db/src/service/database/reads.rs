@@ -6,17 +6,15 @@ use super::conditions::{self, Asked};
 use super::cursors::Mark;
 use super::declared::mentions;
 use super::permissions::Visibility;
-use super::policy::Policy;
 use super::schema::Schema;
 use super::typed_query::Typed;
 use super::{alteration, expand, typed_request, vector_records};
 use crate::api::{inner::*, *};
-use crate::service::access::rules::hide_table;
+use crate::service::access::hide_table;
 use crate::service::live::feed;
-use crate::service::query::{self, NEVER, step};
+use crate::service::query::{NEVER, order, step};
 use crate::service::record::upgrades;
 use crate::service::table::head::TableState;
-use sdk::Format;
 use sdk::prelude::*;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -126,7 +124,7 @@ pub fn access(view: &View, AccessRequest { table, reader, query, params, with_fo
     let warnings = resolve(view, &table, &req, &bindings.reader(reader), &mut seen)?.warnings;
     let related = if seen.is_indirect() { related_digest(view, &seen)? } else { String::new() };
     let version = TableState::load(&view.read_section(&table))?.head.version;
-    Ok(Access { version, digest, related, uses_time: seen.uses_time, warnings })
+    Ok(Access { version, digest, related, warnings })
 }
 
 pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
@@ -135,10 +133,9 @@ pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
     let (mut seen, step) =
         (Visibility::new(&schema, reader), StepRequest { query: query.clone(), ..Default::default() });
     let query = resolve(view, &table, &step, bindings, &mut seen)?.query;
-    // The change log cannot serve such a watch. Either the schema has changed under it, or an older node runs it.
+    // The change log cannot serve such a watch, so the schema must have changed under it.
     if seen.is_indirect() {
-        let pending = query::pending("a watch that follows references", 6);
-        return Err(if view.is_active(Format::V6) { access_changed() } else { pending });
+        return Err(access_changed());
     }
     let rule = (*seen.need_rule(view, &table)?).clone();
     let mut feed = feed::feed_of(&view.read_section(&table), &req, query, rule)?;
@@ -148,18 +145,7 @@ pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
     Ok(feed)
 }
 
-pub fn step(view: &View, step: StepRequest) -> Result<Stepped> {
-    bound_step(view, BoundStepRequest { step, bindings: Bindings::default() })
-}
-
-pub fn bound_step(view: &View, BoundStepRequest { step, bindings }: BoundStepRequest) -> Result<Stepped> {
-    checked_step(view, CheckedStepRequest { step, bindings }).map(|checked| checked.stepped)
-}
-
-pub fn checked_step(
-    view: &View,
-    CheckedStepRequest { step: req, bindings }: CheckedStepRequest,
-) -> Result<CheckedStep> {
+pub fn step(view: &View, BoundStepRequest { step: req, bindings }: BoundStepRequest) -> Result<Stepped> {
     let reader = bindings.reader.as_ref();
     let (schema, table) = open(view, &req.part, reader)?;
     let (declared, fields) = (schema.declared(&table), req.fields.clone());
@@ -167,14 +153,12 @@ pub fn checked_step(
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
     let expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
-    let Policy { null_totals, nulls_last, .. } = schema.policy;
-    let reply = CheckedStep { stepped: Stepped::default(), warnings, null_totals, nulls_last };
     if query == NEVER {
-        return Ok(reply);
+        return Ok(Stepped { warnings, ..Default::default() });
     }
     // In a search, `order_by` names the search index.
-    let mut req = if bindings.text.is_empty() { conditions::place_nulls(&schema, req)? } else { req };
-    let mark = Mark::of(&schema, &req);
+    let mut req = if bindings.text.is_empty() { order::with_nulls_last(req)? } else { req };
+    let mark = Mark::of(&req);
     mark.remove(&mut req)?;
     let section = view.read_section(&table);
     let state = TableState::load(&section)?;
@@ -183,7 +167,7 @@ pub fn checked_step(
         section.expect_rows(state.own.count.min(req.want.into()) as usize * (5 + 3 * expansions.len()))?;
     }
     let mut stepped = step::execute(&section, &state.own, &req, (&query, &derived), &bindings.text)?;
-    stepped.scan_rows = alteration::scan_rows(&schema, &table, &state);
+    stepped.scan_rows = alteration::scan_rows(&state);
     if req.want == 0 {
         typed_request::show_groups(Typed::of(&schema, &table), &fields, &req.total_of, &mut stepped.hits)?;
     }
@@ -200,5 +184,5 @@ pub fn checked_step(
         expand::apply(&section, &expansions, &mut stepped.hits)?;
     }
     mark.add(&mut stepped.hits);
-    Ok(reply.stepped(stepped))
+    Ok(Stepped { warnings, ..stepped })
 }

@@ -41,9 +41,9 @@ pub enum Author<'a> {
 /// What the resolved paths depend on, and what is wrong with them.
 #[derive(Default)]
 pub struct Findings {
-    /// The mistakes, as the errors that a strict database gives.
+    /// The mistakes, as the errors with which they are refused.
     pub problems: Vec<Error>,
-    /// The warnings that even a strict database does not refuse.
+    /// The warnings about what may well be intended.
     pub remarks: Vec<String>,
     /// A mistake that makes records match because they lack a field that they cannot have.
     pub matches_by_absence: Option<Error>,
@@ -51,8 +51,6 @@ pub struct Findings {
     /// In a new schema, the table and the name of each top-level field that is tested.
     pub tested: Vec<(String, String)>,
     pub uses_time: bool,
-    /// Whether a node that only knows format 5 would misread the paths.
-    pub needs_format_6: bool,
 }
 
 /// A reference that a path follows.
@@ -220,7 +218,6 @@ impl<'a> Resolver<'a> {
         };
         let back = (child.is_some() && scope.depth == 0).then(|| path.clone());
         self.findings.followed.push(Followed { table: table.clone(), back });
-        self.findings.needs_format_6 = true;
         let is_closed = scope.is_closed || rule.is_none();
         let scope = Scope { table: table.clone(), depth: scope.depth + 1, is_closed, ..scope.clone() };
         Ok((Link { table, path, rule: rule.unwrap_or_else(|| Arc::new(NEVER)) }, scope))
@@ -274,10 +271,8 @@ impl<'a> Resolver<'a> {
         }
         let is_end_user = matches!(self.author, Author::EndUser(_));
         let unlisted = typed.unlisted(&comparison).map(|(why, advice)| if is_end_user { why } else { why + &advice });
-        match problem.or(unlisted).or_else(|| typed.compared_as_text(&comparison)) {
-            Some(why) if self.schema.policy.typed_values => self.report(&why),
-            Some(why) => self.remark(&why),
-            None => {}
+        if let Some(why) = problem.or(unlisted) {
+            self.report(&why);
         }
         comparison
     }
@@ -326,7 +321,6 @@ impl<'a> Resolver<'a> {
     }
 
     fn terms(&mut self, scope: &Scope, terms: [Term; 2], operator: Operator) -> Result<Query> {
-        self.findings.needs_format_6 = true;
         let [left, right] = match (scope.typed(self.schema).terms(terms, operator), operator) {
             ([now @ Term::Now(_), field @ Term::Field(_)], _) => {
                 return self.terms(scope, [field, now], mirrored(operator));

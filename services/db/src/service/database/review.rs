@@ -3,7 +3,6 @@
 
 use super::hazards;
 use super::names;
-use super::partial_index;
 use super::permissions;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, Setter, TableSchema};
@@ -11,11 +10,10 @@ use super::shape::{self, NUMBER, TEXT};
 use super::vector_schema;
 use crate::api::*;
 use crate::service::index::{definition, postings};
+use crate::service::query::Query;
 use crate::service::query::related::Related;
 use crate::service::query::rule::User;
-use crate::service::query::{self, Query};
 use crate::service::record::{field, keys};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::field_types::Kind;
 use service_support_query::lint;
@@ -28,44 +26,30 @@ const LISTED_MAX: usize = 10;
 /// A rule or lookup, resolved.
 struct Reviewed {
     place: String,
-    text: String,
     findings: Findings,
     /// The warnings about what may well be intended, which never refuse a schema.
     remarks: Vec<String>,
 }
 
-/// Returns the warnings for `schema`, which replaces `old`. If the schema is strict, its mistakes are refused.
+/// Refuses the mistakes of `schema`, which replaces `old`, and returns its warnings.
 pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec<String>> {
-    partial_index::check_supported(rows, old, schema)?;
     let reviewed = conditions(schema)?;
-    if !rows.is_active(Format::V6) {
-        check_supported(old, schema, &reviewed)?;
-    }
-    let is_active = |format| rows.is_active(format);
-    reviewed.iter().try_for_each(|one| query::written::check_query(&one.text, is_active))?;
-    let mut indexes = schema.tables.values().flat_map(|table| &table.indexes);
-    indexes.try_for_each(|(name, _)| query::written::check_index(name, is_active))?;
     let (mut problems, mut remarks) = (vec![], vec![]);
     for table in schema.tables.values() {
         check_table(schema, table, &mut problems);
         problems.extend(vector_schema::problem(schema, table));
     }
-    let hazards = hazards::of(rows, old, schema)?;
-    if schema.policy.refuses_hazards {
-        problems.extend(hazards);
-    } else {
-        remarks.extend(hazards);
-    }
+    problems.extend(hazards::of(rows, old, schema)?);
     for one in reviewed {
         remarks.extend(hazards::of_adoption(rows, old, schema, &one.place, &one.findings.tested)?);
         problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
         remarks.extend(one.remarks);
     }
-    if schema.is_strict() && !problems.is_empty() {
+    if !problems.is_empty() {
         problems.truncate(LISTED_MAX);
         return Err(BAD_SCHEMA.because(problems.join("; ")));
     }
-    Ok([problems, remarks].concat())
+    Ok(remarks)
 }
 
 /// Returns the warnings about the four access rules of one table.
@@ -73,22 +57,8 @@ pub fn of_rules(schema: &Schema, table: &TableSchema) -> Result<Vec<String>> {
     let rules = format!("tables.{}.rules.", table.name);
     let mut reviewed = conditions(schema)?;
     reviewed.retain(|one| one.place.starts_with(&rules));
-    let problems = reviewed.iter().flat_map(|one| &one.findings.problems).map(|error| &error.detail);
     let remarks = reviewed.iter().flat_map(|one| &one.remarks);
-    Ok(problems.chain(remarks).chain(&table.rule_warnings).cloned().collect())
-}
-
-/// Refuses what an older node would fail to parse or would misread, unless the stored schema has it already.
-fn check_supported(old: Option<&Schema>, schema: &Schema, reviewed: &[Reviewed]) -> Result<()> {
-    if schema.source.strict && old.is_none_or(|old| !old.source.strict) {
-        return Err(query::pending("strict", 6));
-    }
-    let stored = old.and_then(|old| conditions(old).ok()).unwrap_or_default();
-    let is_stored = |new: &Reviewed| stored.iter().any(|old| old.place == new.place && old.text == new.text);
-    match reviewed.iter().find(|new| new.findings.needs_format_6 && !is_stored(new)) {
-        Some(new) => Err(query::pending(&new.place, 6)),
-        None => Ok(()),
-    }
+    Ok(remarks.chain(&table.rule_warnings).cloned().collect())
 }
 
 /// Fails if a lookup, or a rule of another table, follows a reference to the records of `table`.
@@ -135,13 +105,11 @@ pub fn tested_names(schema: &Schema, table: &str) -> Vec<String> {
 fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
     let (user, mut all) = (User::default(), vec![]);
     let new_resolver = || Resolver::new(schema, Time::default(), Author::NewSchema);
-    for (name, text) in &schema.source.lookups {
+    for name in schema.source.lookups.keys() {
         let (place, mut resolver) = (format!("lookups.{name}"), new_resolver());
         resolver.at(&place, BAD_SCHEMA).lookup(name, &user)?;
         let remarks = resolver.findings.remarks.clone();
-        // With a comma in place of the dot after its table, a lookup can be scanned like a query.
-        let text = text.as_str().unwrap_or_default().replacen('.', ",", 1);
-        all.push(Reviewed { place, text, findings: resolver.findings, remarks });
+        all.push(Reviewed { place, findings: resolver.findings, remarks });
     }
     for table in schema.tables.values() {
         let Rules { read, create, update, delete } = &table.rules;
@@ -154,7 +122,7 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
             let (place, mut resolver) = (format!("tables.{}.{name}", table.name), new_resolver());
             let rule = resolver.at(&place, BAD_SCHEMA).query(&table.name, permissions::parse(schema, text, &user)?)?;
             let remarks = [lint_all(&place, &rule), resolver.findings.remarks.clone()].concat();
-            all.push(Reviewed { place, text: text.clone(), findings: resolver.findings, remarks });
+            all.push(Reviewed { place, findings: resolver.findings, remarks });
         }
     }
     Ok(all)
@@ -175,6 +143,7 @@ fn lint_all(place: &str, rule: &Query) -> Vec<String> {
 
 fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>) {
     let (place, shape) = (format!("tables.{}", table.name), names::shape_of(table));
+    problems.extend(table.problems.iter().cloned());
     shape::unknown_keywords(&format!("{place}.schema"), shape.0, problems);
     let required = shape.0["required"].as_array().into_iter().flatten().filter_map(|name| name.as_str());
     let id = shape.0["properties"].get("id").map(|_| ("schema.properties", "id"));
@@ -188,8 +157,7 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
             let problem = format!("{} declares no field {name}", table.name);
             found.problem = meant.map(|meant| (problem, format!(". Did you mean {meant}?")));
         }
-        let is_integer =
-            table.policy.typed_values && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId);
+        let is_integer = table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId);
         let stored = if is_integer { TEXT | NUMBER } else { TEXT };
         let is_stamped = part == "fields" && names::is_stamped(table, name);
         if let Some((problem, advice)) = found.problem {

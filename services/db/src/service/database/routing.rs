@@ -12,7 +12,6 @@ use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
 use crate::service::table::{directory, head};
 use crate::service::vector;
-use sdk::Format;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
 
@@ -81,8 +80,7 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
 }
 
 pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableResponse> {
-    if Kind::of(&req.table) == Kind::Standalone || (!tx.is_active(Format::V5) && tx.get(&catalog::DATABASE)?.is_none())
-    {
+    if Kind::of(&req.table) == Kind::Standalone {
         return directory::drop_table(tx, req);
     }
     let old = catalog::load(tx)?;

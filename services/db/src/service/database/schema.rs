@@ -2,7 +2,6 @@
 
 use super::declared::Declared;
 use super::nested_names;
-use super::policy::Policy;
 use super::schema_syntax::bad;
 use super::triggers::Triggers;
 use super::typed_values;
@@ -17,9 +16,8 @@ use serde_json::{Map, Value};
 use service_support_query::field_types::{FieldType, Kind, Openness, TableTypes};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::Edition;
+use wire::BadField;
 use wire::error::reasons::STORAGE;
-use wire::failed_at::BadField;
 
 /// A schema as it was given. It is stored as JSON, so every later release must accept what this one does.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -29,27 +27,16 @@ pub struct Source {
     pub tables: Map<String, Value>,
     /// The tables that an earlier schema listed and this one does not, and that have not been dropped.
     pub left_out: BTreeSet<String>,
-    /// Whether mistaken paths are refused. Only format 6 has this.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub strict: bool,
-    /// [`Declared::retired`], by table. Only format 6 has this.
+    /// [`Declared::retired`], by table.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<String, BTreeMap<String, String>>,
-    /// Only format 7 has this.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub edition: Edition,
-    /// The tables that have or have had declared triggers, whose changes may still wait. Only format 7 has this.
+    /// The tables that have or have had declared triggers, whose changes may still wait.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub triggered: BTreeSet<String>,
 }
 
-fn is_default(edition: &Edition) -> bool {
-    *edition == Edition::default()
-}
-
 pub struct Schema {
     pub source: Source,
-    pub policy: Policy,
     pub lookups: BTreeMap<String, Lookup>,
     pub tables: BTreeMap<String, TableSchema>,
     pub warnings: Vec<String>,
@@ -60,8 +47,6 @@ pub struct Schema {
 #[derive(Default)]
 pub struct TableSchema {
     pub name: String,
-    /// The policy of the database.
-    pub policy: Policy,
     pub types: TableTypes,
     /// Whether the definition has `ids = "users"`.
     pub ids_are_users: bool,
@@ -78,6 +63,8 @@ pub struct TableSchema {
     pub indexes: Vec<(String, bool)>,
     /// The name of the search index, or empty.
     pub search: String,
+    /// The mistakes that the parser has found. They refuse a new schema, but a stored one must still load.
+    pub(super) problems: Vec<String>,
     pub topic: String,
     pub triggers: Triggers,
     pub create_limits: Vec<String>,
@@ -112,11 +99,6 @@ pub enum OnDelete {
 }
 
 impl Schema {
-    /// Whether names and types that do not fit the schema are refused.
-    pub fn is_strict(&self) -> bool {
-        self.source.strict || self.policy.closes_tables
-    }
-
     pub fn declared(&self, table: &str) -> &Declared {
         self.tables.get(table).map_or(&self.nothing_declared, |table| &table.declared)
     }
@@ -185,14 +167,12 @@ impl TableSchema {
     }
 
     pub fn has_integer_ids(&self) -> bool {
-        self.policy.typed_values && self.types.has_integer_ids()
+        self.types.has_integer_ids()
     }
 
     /// Whether the value of a top-level field is a number that stands for an integer id.
     pub fn is_numeric_id(&self, name: &str, value: &Value) -> bool {
-        self.policy.typed_values
-            && value.is_number()
-            && self.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
+        value.is_number() && self.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
     }
 
     /// Turns those numbers into text, which is how ids are stored.
@@ -224,7 +204,7 @@ impl TableSchema {
     /// Returns the name of the index that serves these canonical keys. It has current names, and times as instants.
     pub fn index_name(&self, written: &str) -> String {
         let name = self.declared.keys(written);
-        if !self.policy.typed_values || name == "id" || definition::is_partial(&name) {
+        if name == "id" || definition::is_partial(&name) {
             return name;
         }
         let mut all = keys::of(&name);
@@ -239,10 +219,9 @@ impl TableSchema {
         keys::text(&all)
     }
 
-    /// Whether the policy keeps writes from using a top-level name. Even an open table takes no undeclared path.
+    /// Whether writes are kept from using a top-level name. Even an open table takes no undeclared path.
     pub fn refuses_name(&self, name: &str) -> bool {
-        self.policy.closes_tables
-            && (self.types.openness != Openness::Open || name.contains('.'))
+        (self.types.openness != Openness::Open || name.contains('.'))
             && self.types.get(name).is_none()
             && !self.declared.is_dropped(name)
             && !self.is_vector(name)
@@ -261,9 +240,9 @@ impl TableSchema {
         Some(format!("{:.256}: {} declares no such field. Declare it, or remove it", nested?.path, self.name))
     }
 
-    /// Returns the undeclared names in the value of a top-level field, if the policy refuses them.
+    /// Returns the undeclared names in the value of a top-level field.
     pub fn undeclared_inside<'a>(&'a self, field: &str, value: &'a Value) -> Vec<nested_names::Undeclared<'a>> {
-        if self.policy.closes_tables { nested_names::undeclared(&self.types, field, value) } else { vec![] }
+        nested_names::undeclared(&self.types, field, value)
     }
 
     fn validator(&self) -> Option<Result<&Validator, &String>> {
@@ -287,11 +266,7 @@ impl TableSchema {
 
     /// Returns the problems that the JSON Schema does not find.
     fn bad_values(&self, id: &str, data: &Map<String, Value>) -> Vec<BadField> {
-        let mut found: Vec<_> = self.bad_references(data).collect();
-        if self.policy.typed_values {
-            found.extend(typed_values::bad_fields(&self.types.record, id, data));
-        }
-        found
+        self.bad_references(data).chain(typed_values::bad_fields(&self.types.record, id, data)).collect()
     }
 
     fn bad_references(&self, data: &Map<String, Value>) -> impl Iterator<Item = BadField> {
@@ -316,7 +291,7 @@ impl TableSchema {
         }
         // An id that is declared as an integer is validated as one, although it is stored as text.
         let is_number = |field: &FieldType| field.kind() == Kind::IntegerId && !field.allows_text();
-        for (name, _) in self.types.fields().filter(|(_, field)| self.policy.typed_values && is_number(field)) {
+        for (name, _) in self.types.fields().filter(|(_, field)| is_number(field)) {
             if let Some(number) = data.get(name).and_then(Value::as_str).and_then(typed_values::integer) {
                 data.insert(name.into(), number.into());
             }

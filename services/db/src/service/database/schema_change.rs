@@ -3,9 +3,7 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{
-    alteration, defaults, deletion, events, marks, misfits, partial_index, rates, review, user_tables, vector_schema,
-};
+use super::{alteration, deletion, events, marks, misfits, partial_index, review, user_tables, vector_schema};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -16,7 +14,6 @@ use crate::service::table::rules::{RULES, StoredRules};
 use sdk::prelude::*;
 use serde_json::Map;
 use sha2::{Digest, Sha256};
-use wire::Edition;
 
 /// The maximum length of a table's full name, which includes the name of its database.
 pub(super) const NAME_BYTES_MAX: usize = 64;
@@ -44,16 +41,7 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
     let old = stored(tx)?;
     let earlier = old.iter().flat_map(|old| old.names());
     let left_out = earlier.filter(|name| !tables.contains_key(*name)).map(String::from).collect();
-    let stored_edition = old.as_ref().map(|old| old.source.edition).unwrap_or_default();
-    let edition = Edition::given(req.edition)?.unwrap_or(stored_edition);
-    if edition != stored_edition {
-        edition.check_format(|format| tx.is_active(format))?;
-    }
-    replace(
-        tx,
-        old.as_deref(),
-        Source { lookups: req.lookups.0, tables, left_out, strict: req.strict, edition, ..Default::default() },
-    )
+    replace(tx, old.as_deref(), Source { lookups: req.lookups.0, tables, left_out, ..Default::default() })
 }
 
 pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaResponse> {
@@ -75,10 +63,8 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         return Err(bad("tables", format!("a schema has at most {SCHEMA_BYTES_MAX} bytes")));
     }
     let mut schema = Schema::parse(source)?;
-    rates::check_format(tx, &schema)?;
-    vector_schema::check_format(tx, &schema)?;
     alteration::retire_names(old, &mut schema)?;
-    events::admit_triggers(tx, old, &mut schema)?;
+    events::note_triggers(old, &mut schema);
     let text = serde_json::to_string(&schema.source).map_err(|why| bad("tables", why))?;
     let changed = old.is_none_or(|old| old.source != schema.source);
     if changed {
@@ -102,16 +88,6 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
             }
         }
         let before = old.and_then(|old| old.tables.get(&table.name));
-        if !schema.policy.topics_need_scope
-            && !table.topic.is_empty()
-            && before.is_none_or(|before| before.topic != table.topic)
-        {
-            warnings.push(format!(
-                "tables.{}.topic: whoever may write to the table now publishes to {:?}, even without the scope event",
-                table.name, table.topic
-            ));
-        }
-        warnings.extend(defaults::warnings(&section, before, table)?);
         align(&mut section, before, table, is_upgraded)?;
         warnings.extend(vector_schema::align(&mut section, &schema, table, is_upgraded)?);
         ready &= is_ready(&section)?;
@@ -123,7 +99,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
 }
 
 /// Updates a table's stored rules, indexes and other state to match its definition in the schema.
-fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgraded: bool) -> Result<()> {
+pub fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgraded: bool) -> Result<()> {
     if tx.get(&INCARNATION)?.is_none() {
         let incarnation = tx.random();
         tx.put(&INCARNATION, &incarnation)?;
@@ -151,8 +127,7 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgrade
         state.own.indexes.push(search);
     }
     let has_other_checks = |old: &TableSchema| {
-        let has_other_types = old.policy != table.policy || (table.policy.typed_values && old.types != table.types);
-        has_other_types || old.json_schema != table.json_schema || old.references != table.references
+        old.types != table.types || old.json_schema != table.json_schema || old.references != table.references
     };
     if is_upgraded || old.is_none_or(has_other_checks) {
         misfits::start(tx, table, &state)?;

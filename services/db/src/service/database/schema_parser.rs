@@ -2,7 +2,6 @@
 
 use super::declared::Declared;
 use super::partial_index;
-use super::policy::Policy;
 use super::rates::{self, WrittenLimits};
 use super::schema::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required};
 use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
@@ -85,10 +84,8 @@ impl Schema {
             declared
                 .insert(name.clone(), Declared { retired, ..Declared::parse(&format!("tables.{name}"), definition)? });
         }
-        let policy = Policy::of(source.edition);
         let types = field_types::compile(&source.tables);
-        let mut parser =
-            Parser { source: &source, policy, types, declared, warnings: vec![], patterns: BTreeSet::new() };
+        let mut parser = Parser { source: &source, types, declared, warnings: vec![], patterns: BTreeSet::new() };
         let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
         for (name, text) in &source.lookups {
             lookups.insert(name.clone(), parser.lookup(name, text)?);
@@ -99,13 +96,12 @@ impl Schema {
         let left_out = |name| format!("tables.{name}: is left out of the schema, but keeps its records until dropped");
         let mut warnings = parser.warnings;
         warnings.extend(source.left_out.iter().map(left_out));
-        Ok(Schema { source, policy, lookups, tables, warnings, nothing_declared: Declared::default() })
+        Ok(Schema { source, lookups, tables, warnings, nothing_declared: Declared::default() })
     }
 }
 
 struct Parser<'a> {
     source: &'a Source,
-    policy: Policy,
     types: BTreeMap<String, TableTypes>,
     declared: BTreeMap<String, Declared>,
     warnings: Vec<String>,
@@ -174,7 +170,6 @@ impl Parser<'_> {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
         }
         let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
-        table.policy = self.policy;
         table.create_limits = rates::parse(&format!("{place}.limits.create"), limits.create)?;
         table.search_limits = rates::parse_search(&format!("{place}.limits.search"), limits.search)?;
         table.types = self.types.remove(name).unwrap_or_default();
@@ -192,17 +187,13 @@ impl Parser<'_> {
                 "the ids of users are text, but the JSON Schema declares integers",
             ));
         }
-        if self.policy.closes_tables {
-            let names = fields.keys().chain(references.keys());
-            table.declared.admitted = names.map(|name| table.declared.current(name).into()).collect();
-        }
+        let names = fields.keys().chain(references.keys());
+        table.declared.admitted = names.map(|name| table.declared.current(name).into()).collect();
         if let Some(schema) = &mut table.json_schema {
             self.warn_of_unlisted(&place, &table.declared, schema);
             table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
         }
-        if self.policy.defaults_backfill {
-            imply_backfills(&mut table);
-        }
+        imply_backfills(&mut table);
         let earlier_warnings = self.warnings.len();
         table.rules = Rules::default()
             .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
@@ -237,9 +228,11 @@ impl Parser<'_> {
     fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
         let Some(schema) = schema else { return Ok(()) };
         let measure = Measure::of(schema).map_err(|why| bad(place, why))?;
-        if measure.has_format && (!self.policy.typed_values || shape::has_unenforced_format(schema)) {
-            let exception = if self.policy.typed_values { ", except for the date or date-time of a field" } else { "" };
-            self.warnings.push(format!("{place}: format is only an annotation{exception}. Use pattern to enforce one"));
+        if measure.has_format && shape::has_unenforced_format(schema) {
+            self.warnings.push(format!(
+                "{place}: format is only an annotation, except for the date or date-time of a field. Use pattern to \
+                 enforce one"
+            ));
         }
         self.patterns.extend(measure.patterns);
         if self.patterns.len() > PATTERNS_MAX {
@@ -282,6 +275,8 @@ fn imply_backfills(table: &mut TableSchema) {
     let mut filled = Map::new();
     table.fill_defaults(&mut filled, Defaults::All);
     filled.shift_remove("id");
+    table.declared.implied =
+        filled.keys().filter(|name| !table.declared.backfill.contains_key(*name)).cloned().collect();
     filled.append(&mut table.declared.backfill);
     table.ids_as_text(&mut filled);
     table.declared.backfill = filled;
@@ -302,7 +297,7 @@ fn add_indexes(
             for_queries.push(name.clone());
             name = partial_index::name(table, &name, index.unique, condition)?;
         }
-        // A definition may list both `at` and `instant(at)`, which are one index only under some policies.
+        // A definition may list both `at` and `instant(at)`, which are one index only if `at` is declared as a time.
         if !seen.insert((written, name.clone())) {
             return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
         }

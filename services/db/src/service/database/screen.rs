@@ -1,32 +1,26 @@
-//! The [checks](sdk::screen) that the ingress makes for `db`, because they need a request's JSON or its sender.
+//! The [checks](sdk::screen) that the ingress makes for `db`, because they need to know a request's sender.
 
 use super::catalog;
 use super::declared::Declared;
-use super::policy::Policy;
 use super::schema::TableSchema;
 use crate::api::{inner::*, *};
 use crate::service::table::kind::{Kind, is_name};
 use crate::service::unparsed::bodies;
 use sdk::screen::{Ingress, Release, Screen, Sender, ask};
 use sdk::{Endpoint, Request, Result, View};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::endpoint::decode;
 use wire::endpoint::property::Property;
-use wire::error::reasons::BAD_FIELD;
-use wire::{Edition, Error, Outcome};
+use wire::{Error, Outcome};
 
 /// How long a node relies on the releases that a table admits. A push holds the table for longer after it has raised
 /// them, so no write slips through.
 const RELEASES_KEPT: Duration = Duration::from_secs(1);
 const NAME_BYTES_MAX: usize = 62;
 
-pub static SCREEN: Screen = Screen {
-    never_empty: &[("id", BAD_ID), ("if_version", BAD_FIELD), ("where", BAD_QUERY), ("table", BAD_TABLE)],
-    is_exact: |ingress, endpoint, request| Box::pin(is_exact(ingress, endpoint, request)),
-    admit: |ingress, sender, endpoint, body| Box::pin(admit(ingress, sender, endpoint, body)),
-};
+pub static SCREEN: Screen =
+    Screen { admit: |ingress, sender, endpoint, body| Box::pin(admit(ingress, sender, endpoint, body)) };
 
 pub fn read_terms(view: &View, _: ReadTermsRequest) -> Result<Terms> {
     let Some(schema) = catalog::stored(view)? else {
@@ -37,7 +31,7 @@ pub fn read_terms(view: &View, _: ReadTermsRequest) -> Result<Terms> {
     let topics = publishing.map(|table| (table.name.clone(), table.topic.clone())).collect();
     let embedding = |table: &TableSchema| Some((table.name.clone(), table.embedded_field()?.into()));
     let embedded = schema.tables.values().filter_map(embedding).collect();
-    Ok(Terms { edition: schema.source.edition.year(), topics, embedded })
+    Ok(Terms { topics, embedded })
 }
 
 async fn terms(ingress: &dyn Ingress, database: &str) -> Result<Terms> {
@@ -45,30 +39,7 @@ async fn terms(ingress: &dyn Ingress, database: &str) -> Result<Terms> {
     if !is_name(database) || database.len() > NAME_BYTES_MAX {
         return Ok(Terms::default());
     }
-    Ok(ask(ingress, ReadTermsRequest { database: database.into() }, Duration::ZERO).await?.unwrap_or_default())
-}
-
-fn policy(year: i32) -> Policy {
-    Policy::of(Edition::try_from(year).unwrap_or_default())
-}
-
-async fn is_exact(ingress: &dyn Ingress, endpoint: &Endpoint, request: &Value) -> Result<bool> {
-    let of_table = match endpoint.key == "database" || endpoint.has(Property::Subject("database")) {
-        true => None,
-        false => request["table"].as_str().and_then(|table| Some(table.split_once('/')?.0)),
-    };
-    // If an unknown field `database` were ignored, the call would go to a standalone table instead.
-    let database = of_table.or(request["database"].as_str());
-    let given = match &request["edition"] {
-        _ if endpoint.name != SetSchemaRequest::ENDPOINT => None,
-        Value::String(text) => text.parse::<Edition>().ok(),
-        number => number.to_string().parse().ok(),
-    };
-    let year = match given {
-        Some(edition) => edition.year(),
-        None => terms(ingress, database.unwrap_or_default()).await?.edition,
-    };
-    Ok(policy(year).refuses_unknown_fields)
+    ask(ingress, ReadTermsRequest { database: database.into() }, Duration::ZERO).await
 }
 
 async fn admit(ingress: &dyn Ingress, sender: &Sender, endpoint: &Endpoint, body: &[u8]) -> Result<()> {
@@ -76,29 +47,38 @@ async fn admit(ingress: &dyn Ingress, sender: &Sender, endpoint: &Endpoint, body
         check_embedding(ingress, body).await?;
         return check_topics(ingress, body).await;
     }
-    if !Policy::of(sender.edition).needs_declared_tables {
+    // These calls create no table, and a retry of one must get its first reply although the name is gone.
+    if [RenameTableRequest::ENDPOINT, DropTableRequest::ENDPOINT].contains(&endpoint.name) {
         return Ok(());
     }
     let writes_records = !endpoint.reads && !endpoint.has(Property::ChangesDefinitions);
     for table in tables(endpoint, body)? {
-        if Kind::of(&table) == Kind::Standalone {
-            return Err(BAD_TABLE.refuse(format!(
-                "table: {table:?} is not in a database. Edition {} needs a declared table, such as shop/orders",
-                sender.edition
-            )));
-        }
-        if let Some(release) = sender.release.as_ref().filter(|_| writes_records) {
-            check_release(ingress, &table, release).await?;
+        match (Kind::of(&table), &sender.release) {
+            (Kind::Standalone, _) if ingress.is_deployed_code() => check_exists(ingress, table).await?,
+            (Kind::Database, Some(release)) if writes_records => check_release(ingress, &table, release).await?,
+            _ => {}
         }
     }
     Ok(())
+}
+
+/// Keeps code from creating a standalone table, or from finding one empty, because it has misspelt a name or left out
+/// the database.
+async fn check_exists(ingress: &dyn Ingress, table: String) -> Result<()> {
+    match ask(ingress, FindRequest { table: table.clone() }, Duration::ZERO).await {
+        Err(error) if error.is(&NO_TABLE) => Err(BAD_TABLE.refuse(format!(
+            "table: {table:?} is not in a database, and code cannot create a standalone table. Name a declared table, \
+             such as shop/orders"
+        ))),
+        found => found.map(|_| ()),
+    }
 }
 
 /// Returns the full names of the tables that a request addresses. Those of a transaction are the ones that it writes.
 fn tables(endpoint: &Endpoint, body: &[u8]) -> Result<BTreeSet<String>> {
     // The most frequent requests are read without parsing their records.
     Ok(match endpoint.name {
-        ReadV3Request::ENDPOINT => [decode::<ReadV3Request>(body)?.table].into(),
+        ReadRequest::ENDPOINT => [decode::<ReadRequest>(body)?.table].into(),
         CreateRequest::ENDPOINT => [decode::<bodies::Create>(body)?.table].into(),
         UpdateRequest::ENDPOINT => [decode::<bodies::Update>(body)?.table].into(),
         BatchRequest::ENDPOINT => [decode::<bodies::Batch>(body)?.table].into(),
@@ -106,7 +86,6 @@ fn tables(endpoint: &Endpoint, body: &[u8]) -> Result<BTreeSet<String>> {
             let request: bodies::Transact = decode(body)?;
             request.writes.iter().map(|write| full_name(&request.database, &write.table)).collect()
         }
-        RenameTableRequest::ENDPOINT => [decode::<RenameTableRequest>(body)?.from].into(),
         _ => {
             let request = (endpoint.request_to_json)(body)?;
             let written = request["writes"].as_array().into_iter().flatten().filter_map(|it| it["table"].as_str());
@@ -150,7 +129,7 @@ async fn conversions(ingress: &dyn Ingress, table: &str, max_age: Duration) -> R
     match ask(ingress, ReadConversionRequest::default().table(normalized(table)), max_age).await {
         // The write itself reports that its table is invalid or missing.
         Err(error) if matches!(error.code, 400 | 404) => Ok(ReadConversionResponse::default()),
-        reply => reply.map(Option::unwrap_or_default),
+        reply => reply,
     }
 }
 
@@ -159,9 +138,6 @@ async fn check_topics(ingress: &dyn Ingress, body: &[u8]) -> Result<()> {
     let Err(refusal) = ingress.may_call(&Endpoint::of::<service_event::PublishRequest>()) else { return Ok(()) };
     let request: SetSchemaRequest = decode(body)?;
     let stored = terms(ingress, &request.database).await?;
-    if !policy(stored.edition.max(request.edition)).topics_need_scope {
-        return Ok(());
-    }
     for (name, table) in &request.tables.0 {
         let topic = table["topic"].as_str().unwrap_or_default();
         if !topic.is_empty() && stored.topics.get(&normalized(name)).is_none_or(|old| old != topic) {

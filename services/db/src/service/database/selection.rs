@@ -5,13 +5,13 @@ use super::fields::{self, Data};
 use super::permissions::{self, Visibility};
 use super::resolver::{Author, Resolver};
 use super::schema::{Schema, TableSchema};
-use super::{conditions, marks, parameters};
+use super::{conditions, marks};
 use crate::api::{inner::*, *};
-use crate::service::access::rules::{self, not_allowed};
+use crate::service::access::not_allowed;
 use crate::service::index::{FieldIndex, State, definition, unique};
 use crate::service::query::budget::Budget;
 use crate::service::query::related::Related;
-use crate::service::query::{self, Query};
+use crate::service::query::{self, Query, asked, parameters};
 use crate::service::record::document::Document;
 use crate::service::record::stored::{self, Record};
 use crate::service::record::upgrades;
@@ -82,8 +82,8 @@ impl Selector<'_> {
         self.check_open()?;
         let (text, params) = (&selection.condition, &selection.params.0);
         let user = self.reader.map(|reader| &*reader.user);
-        let asked = rules::parse_asked(Kind::Database, "", text, params, user)?;
-        parameters::check(self.schema, text, params)?;
+        let asked = asked::parse(Kind::Database, "", text, params, user)?;
+        parameters::check(text, params)?;
         let mut seen = Visibility::new(self.schema, self.reader);
         let mut rules = |table: &str| seen.rule(tx, table);
         let author = if user.is_some() { Author::EndUser(&mut rules) } else { Author::Token };
@@ -91,14 +91,14 @@ impl Selector<'_> {
         let asked = if user.is_some() { query::simplify(asked) } else { asked };
         let condition = resolver.at("where", BAD_QUERY).query(&self.table.name, asked)?;
         let findings = resolver.findings;
-        conditions::warnings(tx, self.schema, &findings)?;
+        conditions::warnings(&findings)?;
         budget.spend(seen.values.values().map(|values| values.len()).sum(), 0)?;
         findings.matches_by_absence.map_or(Ok(condition), Err)
     }
 
     /// Turns an upsert by a unique index into an update of the record that a creation would collide with. If the caller
     /// sees none, it becomes that creation, which a hidden record then refuses with `not_unique`.
-    pub fn aim(&self, tx: &Tx, write: &mut TableWrite, on: &[String], budget: &mut Budget) -> Result<()> {
+    pub fn aim(&self, tx: &Tx, write: &mut Write, on: &[String], budget: &mut Budget) -> Result<()> {
         self.check_open()?;
         let section = tx.read_section(&self.table.name);
         let (indexes, new) = (self.indexes(&section, on)?, self.created(write, tx.now())?);
@@ -128,7 +128,7 @@ impl Selector<'_> {
     }
 
     /// Returns the record that a write would create, with its defaults and its creator.
-    fn created(&self, write: &TableWrite, now: Time) -> Result<Document> {
+    fn created(&self, write: &Write, now: Time) -> Result<Document> {
         let mut write = self.table.declared.write(write, || Ok(None))?.into_owned();
         self.table.ids_as_text(&mut write.record.0);
         let mut data = fields::requested(self.table, None, &write)?;

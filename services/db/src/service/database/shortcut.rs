@@ -1,25 +1,25 @@
 //! The [shortcuts](sdk::shortcut) of `Read` and `Get`. Most reads take one step, so a single query can make their reply.
 
 use super::{by_id, reads};
-use crate::api::{GetRequest, ReadV3Request, inner::*};
-use crate::service::access::rules;
-use crate::service::query::{merge, order, page};
+use crate::api::{GetRequest, ReadRequest, inner::*};
+use crate::service::access;
+use crate::service::query::{asked, merge, order, page};
 use crate::service::record::field;
 use crate::service::table::kind::{Kind, is_name};
-use crate::service::unparsed::{FinishRead, Get, PageV3, ReadV3, bodies::Page};
+use crate::service::unparsed::{self, FinishRead, Get, bodies::Page};
 use sdk::shortcut::Attempt;
 use sdk::{Bytes, Cx, EndUser, Result, View};
 use service_support_query::sort_key::{Direction, SortKey};
 use std::mem::take;
 use wire::endpoint::{decode, encode};
 
-pub fn rewrite(user: Option<&EndUser>, req: ReadV3) -> Option<BeginReadRequest> {
+pub fn rewrite(user: Option<&EndUser>, req: unparsed::Read) -> Option<BeginReadRequest> {
     let mut read = req.body;
     if read.offset != 0 || !read.expand.is_empty() {
         return None;
     }
     read.table = table_id(&read.table)?;
-    Some(BeginReadRequest { read, reader: user.map(rules::database_reader) })
+    Some(BeginReadRequest { read, reader: user.map(access::reader) })
 }
 
 pub fn rewrite_get(user: Option<&EndUser>, req: Get) -> Option<GetByIdRequest> {
@@ -28,7 +28,7 @@ pub fn rewrite_get(user: Option<&EndUser>, req: Get) -> Option<GetByIdRequest> {
     if get != GetRequest::default() {
         return None;
     }
-    Some(GetByIdRequest { table: table_id(&table)?, id, reader: user.map(rules::database_reader) })
+    Some(GetByIdRequest { table: table_id(&table)?, id, reader: user.map(access::reader) })
 }
 
 /// Returns the id of a database's table, or `None` for any other name.
@@ -46,24 +46,24 @@ pub fn get(view: &View, req: GetByIdRequest) -> Result<Attempt> {
 
 pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
     let (table, id) = (take(&mut req.read.table), take(&mut req.read.id));
-    if !id.is_empty() && req.read == ReadV3Request::default() {
+    if !id.is_empty() && req.read == ReadRequest::default() {
         return Ok(finished(&by_id::read(view, &table, &id, req.reader.as_ref())?, 1));
     }
     (req.read.table, req.read.id) = (table, id);
     let direction = Direction::named(&req.read.order)?;
     let limit = page::page_size(0, req.read.limit)?;
-    let first = first_step(&req, limit).and_then(|step| reads::checked_step(view, step)).map_err(|error| {
+    let first = first_step(&req, limit).and_then(|step| reads::step(view, step)).map_err(|error| {
         // The handler reports a mistake in the query before any of these errors.
         let (read, user) = (&req.read, req.reader.as_ref().map(|reader| &*reader.user));
-        rules::parse_asked(Kind::Database, &read.id, &read.query, &read.params.0, user).err().unwrap_or(error)
+        asked::check(Kind::Database, &read.query, &read.params.0, user).err().unwrap_or(error)
     })?;
-    let Some(length) = merge::whole_page(&first.stepped, limit as usize) else {
+    let Some(length) = merge::whole_page(&first, limit as usize) else {
         let result = Some(encode(&first)?).filter(|result| result.len() <= FIRST_STEP_BYTES_MAX);
         let rest = FinishReadRequest { begun: req, first_step: Bytes(result.unwrap_or_default()) };
         return Ok(Attempt::default().body(Bytes(encode(&rest)?)).is_unfinished(true));
     };
-    let Stepped { mut hits, plan, .. } = first.stepped;
-    let mut page = Page::default().warnings(first.warnings);
+    let Stepped { mut hits, plan, warnings, .. } = first;
+    let mut page = Page::default().warnings(warnings);
     if (1..hits.len()).contains(&length) {
         let last = SortKey(take(&mut hits[length - 1].key.0));
         page.cursor = last.cursor(&req.read.order_by, direction);
@@ -73,10 +73,10 @@ pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
     Ok(finished(&page, plan.examined.unsigned_abs()))
 }
 
-pub async fn finish(cx: Cx, req: FinishRead) -> Result<PageV3> {
+pub async fn finish(cx: Cx, req: FinishRead) -> Result<unparsed::Page> {
     let FinishReadRequest { begun, first_step: result } = req.body;
     let limit = page::page_size(0, begun.read.limit)?;
-    let CheckedStepRequest { step, bindings } = first_step(&begun, limit)?;
+    let BoundStepRequest { step, bindings } = first_step(&begun, limit)?;
     let found = if result.0.is_empty() {
         merge::run(&cx, step, &bindings, limit).await?
     } else {
@@ -86,15 +86,15 @@ pub async fn finish(cx: Cx, req: FinishRead) -> Result<PageV3> {
     Ok(found.shown(&begun.read.order_by, Direction::named(&begun.read.order)?).into())
 }
 
-fn first_step(BeginReadRequest { read, reader }: &BeginReadRequest, limit: i32) -> Result<CheckedStepRequest> {
+fn first_step(BeginReadRequest { read, reader }: &BeginReadRequest, limit: i32) -> Result<BoundStepRequest> {
     let (order_by, order) = order::requested(&read.order_by, &read.order)?;
     let fields = field::outermost_paths(&read.fields)?;
     let direction = Direction::named(&read.order)?;
     let after = Bytes(SortKey::from_cursor(&read.cursor, &read.order_by, direction)?.0);
-    let bindings = Bindings::default().has_two_directions(order::is_reversed(&read.order_by, direction));
+    let bindings = Bindings::default().params(read.params.clone()).reader(reader.clone());
     let (part, id, query) = (read.table.clone(), read.id.clone(), read.query.clone());
     let step = StepRequest { part, id, query, order_by, order, fields, after, want: limit + 1, ..Default::default() };
-    Ok(CheckedStepRequest { step, bindings: bindings.params(read.params.clone()).reader(reader.clone()) })
+    Ok(BoundStepRequest { step, bindings })
 }
 
 fn finished(page: &Page, rows: u32) -> Attempt {

@@ -2,43 +2,20 @@
 
 use super::limits::explained;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
-use crate::service::unparsed::bodies::{Apply, TableWrite, Transact, Write};
+use crate::service::access;
+use crate::service::unparsed::bodies::Apply;
 use crate::service::unparsed::{self, recode};
 use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
 
 pub async fn user_transact(cx: Cx, user: EndUser, req: unparsed::Transact) -> Result<TransactResponse> {
-    let TransactV2Response { ids, versions, .. } =
-        send(&cx, Some(&user), Apply::default().transaction(req.body)).await?;
-    Ok(TransactResponse { ids, versions })
+    send(&cx, Some(&user), req.body.into()).await
 }
 
-pub async fn user_transact_v2(cx: Cx, user: EndUser, req: TransactV2Request) -> Result<TransactV2Response> {
-    send(&cx, Some(&user), req.into()).await
-}
-
-/// Runs the writes of `Create`, `Update`, `Delete` or `Batch` on the table with this id.
-pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Write>) -> Result<BatchResponse> {
-    let (database, table) = table.split_once('/').unwrap_or_default();
-    let write = |Write { op, id, record, unset, if_version }| TableWrite {
-        op,
-        table: table.into(),
-        id,
-        record,
-        unset,
-        if_version,
-        ..Default::default()
-    };
-    let request = Transact::default().database(database.into()).writes(writes.into_iter().map(write).collect());
-    let TransactV2Response { ids, versions, .. } = send(cx, user, Apply::default().transaction(request)).await?;
-    Ok(BatchResponse { ids, versions })
-}
-
-pub async fn send(cx: &Cx, user: Option<&EndUser>, apply: Apply) -> Result<TransactV2Response> {
+pub async fn send(cx: &Cx, user: Option<&EndUser>, apply: Apply) -> Result<TransactResponse> {
     let only_deletes = apply.transaction.writes.iter().all(|write| write.op == Op::Delete);
-    let apply = apply.user(user.map(|user| rules::database_reader(user).ip(user.ip.clone())));
+    let apply = apply.user(user.map(|user| access::reader(user).ip(user.ip.clone())));
     if !only_deletes {
         return call(cx, unparsed::Apply::from(apply)).await;
     }

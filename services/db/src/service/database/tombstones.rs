@@ -16,7 +16,6 @@ use crate::service::query::rule::User;
 use crate::service::record::stored::{RECORDS, Record};
 use crate::service::record::{field, upgrades};
 use crate::service::table::part::{self, Part};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 
@@ -163,7 +162,7 @@ pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record,
     let is_needed = !lookups_of(schema, &table.name).is_empty()
         || tx.read_section(&table.name).get(&OPENS_FILES)?.is_some()
         || is_in_left_out_table(tx, schema, &record.id)?;
-    if !is_needed || !tx.is_active(Format::V6) {
+    if !is_needed {
         return Ok(());
     }
     let mut owners = named_owners(schema, table, record)?;
@@ -270,7 +269,7 @@ pub fn for_files(view: &View, schema: &Schema, lookup: &str, found: Vec<String>)
             values.push(value);
         }
     }
-    let is_first_use = !values.is_empty() && view.is_active(Format::V6) && section.get(&OPENS_FILES)?.is_none();
+    let is_first_use = !values.is_empty() && section.get(&OPENS_FILES)?.is_none();
     Ok(LookupResponse { values, is_first_use })
 }
 

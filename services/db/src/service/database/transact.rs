@@ -15,26 +15,21 @@ use crate::service::write::validation;
 use sdk::prelude::*;
 
 pub fn transact(tx: &mut Tx, req: unparsed::Transact) -> Result<TransactResponse> {
-    let TransactV2Response { ids, versions, .. } = run(tx, bodies::Apply::default().transaction(req.body), false)?;
-    Ok(TransactResponse { ids, versions })
-}
-
-pub fn transact_v2(tx: &mut Tx, req: TransactV2Request) -> Result<TransactV2Response> {
-    run(tx, req.into(), false)
+    run(tx, req.body.into(), false)
 }
 
 /// A deletion that is alone in its transaction may go on in steps, because its handler waits for them.
-pub fn apply_erasure(tx: &mut Tx, req: ApplyErasureRequest) -> Result<TransactV2Response> {
+pub fn apply_erasure(tx: &mut Tx, req: ApplyErasureRequest) -> Result<TransactResponse> {
     let TransactRequest { writes, checks, .. } = &req.apply.transaction;
-    let may_take_steps = writes.len() == 1 && checks.is_empty() && tx.is_active(sdk::Format::V6);
+    let may_take_steps = writes.len() == 1 && checks.is_empty();
     run(tx, unparsed::recode(&req.apply)?, may_take_steps)
 }
 
-pub fn apply(tx: &mut Tx, req: unparsed::Apply) -> Result<TransactV2Response> {
+pub fn apply(tx: &mut Tx, req: unparsed::Apply) -> Result<TransactResponse> {
     run(tx, req.body, false)
 }
 
-fn run(tx: &mut Tx, request: bodies::Apply, may_take_steps: bool) -> Result<TransactV2Response> {
+fn run(tx: &mut Tx, request: bodies::Apply, may_take_steps: bool) -> Result<TransactResponse> {
     run_some(tx, request, may_take_steps, &|_| true)
 }
 
@@ -44,10 +39,10 @@ pub fn run_some(
     request: bodies::Apply,
     may_take_steps: bool,
     is_wanted: &dyn Fn(usize) -> bool,
-) -> Result<TransactV2Response> {
+) -> Result<TransactResponse> {
     let bodies::Apply { transaction, user, selections, returning, keep_stamps } = request;
     let bodies::Transact { writes, checks, migration, .. } = transaction;
-    let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
+    let (positions, is_end_user) = (Positions::among(writes.len()), user.is_some());
     let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
     let (mut checked, mut selections) = (Vec::with_capacity(writes.len()), selections.into_iter());
     for (at, write) in writes.into_iter().enumerate() {
@@ -63,7 +58,7 @@ pub fn run_some(
     // To an end user, a database that does not exist must look like one whose rules refuse the first check or write.
     let schema = catalog::load(tx).map_err(|error| match (is_end_user, checks.is_empty()) {
         (true, true) => of_write(error, 0),
-        (true, false) => of_check(tx, explained(error, true), 0),
+        (true, false) => of_check(explained(error, true), 0),
         (false, _) => error,
     })?;
     let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of));
@@ -71,7 +66,7 @@ pub fn run_some(
     transaction.is_of_migration = migration && !is_end_user;
     transaction.keeps_stamps = keep_stamps;
     checks::run(tx, &schema, user.as_ref(), &checks, &mut transaction.budget)?;
-    let reply = TransactV2Response::default().records(returning.then(|| vec![None; checked.len()]));
+    let reply = TransactResponse::default().records(returning.then(|| vec![None; checked.len()]));
     let reader = user.as_ref();
     let mut run = Run { schema: &schema, reader, positions, transaction, reply, to_return: vec![], returned_bytes: 0 };
     let can_repair = checked.len() > 1;
@@ -91,7 +86,7 @@ pub fn run_some(
 }
 
 /// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
-fn check(write: &mut TableWrite, selection: &Selection) -> Result<()> {
+fn check(write: &mut Write, selection: &Selection) -> Result<()> {
     selection::check(write.op, selection)?;
     fields::check_operators(write)?;
     let record = &write.record.0;
@@ -116,7 +111,7 @@ struct Run<'a> {
     reader: Option<&'a Reader>,
     positions: Positions,
     transaction: Transaction<'a>,
-    reply: TransactV2Response,
+    reply: TransactResponse,
     /// The writes whose records are returned as they are at the commit. Only then is the read rule applied to them,
     /// because a later write may be the one that gives access.
     to_return: Vec<(usize, Selector<'a>)>,
@@ -129,7 +124,7 @@ impl<'a> Run<'a> {
     }
 
     /// A violated constraint is the error of the earlier write that left it, and any other is this write's.
-    fn write(&mut self, tx: &mut Tx, at: usize, mut write: TableWrite, selection: &Selection) -> Result<()> {
+    fn write(&mut self, tx: &mut Tx, at: usize, mut write: Write, selection: &Selection) -> Result<()> {
         let selected = self.select(tx, &mut write, selection);
         let (selector, condition) = selected.map_err(|error| self.at_write(error, at))?;
         let Transaction { constraints, budget, .. } = &mut self.transaction;
@@ -146,7 +141,7 @@ impl<'a> Run<'a> {
     fn select(
         &mut self,
         tx: &mut Tx,
-        write: &mut TableWrite,
+        write: &mut Write,
         selection: &Selection,
     ) -> Result<(Selector<'a>, Option<Query>)> {
         let table = catalog::defined(tx, self.schema, &write.table)?;
@@ -174,7 +169,7 @@ impl<'a> Run<'a> {
         tx: &mut Tx,
         at: usize,
         selector: Selector<'a>,
-        write: &TableWrite,
+        write: &Write,
         condition: Option<&Query>,
     ) -> Result<()> {
         let is_returned = self.reply.records.is_some();
@@ -201,7 +196,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    fn commit(mut self, tx: &mut Tx) -> Result<TransactV2Response> {
+    fn commit(mut self, tx: &mut Tx) -> Result<TransactResponse> {
         self.transaction.constraints.check_all(tx, self.positions, &mut self.transaction.budget)?;
         if let Some(user) = self.reader {
             rates::count_created(tx, self.schema, user, &self.transaction.created)?;

@@ -16,7 +16,7 @@ use super::schema::{Schema, Setter, TableSchema};
 use super::selection::Selector;
 use super::{marks, permissions, tombstones, typed_write, user_tables, vector_records};
 use crate::api::*;
-use crate::service::access::rules::not_allowed;
+use crate::service::access::not_allowed;
 use crate::service::query::budget::Budget;
 use crate::service::query::relations::Relations;
 use crate::service::query::rule::User;
@@ -32,7 +32,7 @@ use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::versions;
 use std::collections::BTreeMap;
-use wire::failed_at::{BadField, FailedAt};
+use wire::BadField;
 
 /// The state of a command that changes records.
 pub struct Transaction<'a> {
@@ -108,7 +108,7 @@ impl<'a> Transaction<'a> {
         &mut self,
         tx: &mut Tx,
         selector: &Selector<'a>,
-        write: &TableWrite,
+        write: &Write,
         condition: Option<&Query>,
     ) -> Result<i64> {
         let table = selector.table;
@@ -173,7 +173,7 @@ impl<'a> Transaction<'a> {
         Ok(0)
     }
 
-    fn check_version(&self, held: Option<&Record>, write: &TableWrite) -> Result<()> {
+    fn check_version(&self, held: Option<&Record>, write: &Write) -> Result<()> {
         match held.map(|held| held.version) {
             Some(_) if write.op == Op::Create => Err(ALREADY_EXISTS.because("record already exists")),
             // An end user may be allowed to write a record but not to read it, so this error leaves its version out.
@@ -190,7 +190,7 @@ impl<'a> Transaction<'a> {
         tx: &mut Tx,
         table: &'a TableSchema,
         held: Option<Record>,
-        write: &TableWrite,
+        write: &Write,
         is_converting: bool,
     ) -> Result<i64> {
         let id = &write.id;
@@ -227,8 +227,9 @@ impl<'a> Transaction<'a> {
         }
         let vector = vector_records::take(table, old.as_ref(), &write.unset, &mut new)?;
         self.written_bytes += vector.bytes();
-        if let Some(problem) = table.problem(id, &new)? {
-            let mut bad = table.bad_fields(id, &new)?;
+        let validated = fields::to_validate(table, old.as_ref(), &new, tx.now());
+        if let Some(problem) = table.problem(id, &validated)? {
+            let mut bad = table.bad_fields(id, &validated)?;
             // A user who cannot read the record learns only about the fields that they have written.
             if let Some(old) = &old
                 && !self.allows(tx, table, &table.rules.read, id, old)?
@@ -236,7 +237,7 @@ impl<'a> Transaction<'a> {
                 bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
             }
             let error = INVALID_RECORD.because(problem);
-            return Err(FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.fields = bad));
+            return Err(error.with_failed_at(|failed_at| failed_at.fields = bad));
         }
         marks::check_write(tx, table, id, old.as_ref(), &new)?;
         if old.is_none() && !self.has_random_id {
@@ -264,18 +265,11 @@ impl<'a> Transaction<'a> {
     }
 
     /// Sets the fields that the server maintains. [`Transaction::check_fields`] refuses an end user's own values.
-    fn stamp(
-        &self,
-        tx: &Tx,
-        table: &TableSchema,
-        old: Option<&Data>,
-        write: &TableWrite,
-        new: &mut Data,
-    ) -> Result<()> {
-        let is_protected = table.policy.protects_stamps && !self.keeps_stamps && self.user.is_none();
+    fn stamp(&self, tx: &Tx, table: &TableSchema, old: Option<&Data>, write: &Write, new: &mut Data) -> Result<()> {
+        let is_protected = !self.keeps_stamps && self.user.is_none();
         if is_protected && let Some(name) = fields::supplied_stamp(table, old, write) {
             let why = "the database sets this field. To import its values, use Batch or Transact with keep_stamps";
-            return Err(protected(tx, name, why));
+            return Err(protected(name, why));
         }
         let given = if is_protected { &Data::new() } else { &write.record.0 };
         fields::stamp(table, old, given, new, self.user.as_ref(), tx.now());
@@ -289,7 +283,7 @@ impl<'a> Transaction<'a> {
         &mut self,
         tx: &Tx,
         table: &TableSchema,
-        write: &TableWrite,
+        write: &Write,
         old: Option<&Data>,
         requested: &Data,
         new: &Data,
@@ -318,7 +312,7 @@ impl<'a> Transaction<'a> {
                 _ => false,
             };
             if !is_allowed {
-                return Err(protected(tx, name, "the caller may not set or change this field"));
+                return Err(protected(name, "the caller may not set or change this field"));
             }
         }
         Ok(())
@@ -434,7 +428,7 @@ impl<'a> Transaction<'a> {
     }
 }
 
-fn protected(tx: &Tx, name: &str, why: &str) -> Error {
+fn protected(name: &str, why: &str) -> Error {
     let (error, rule) = (PROTECTED_FIELD.because(format!("{name}: {why}")), Some(format!("fields.{name}")));
-    FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.rule = rule)
+    error.with_failed_at(|failed_at| failed_at.rule = rule)
 }

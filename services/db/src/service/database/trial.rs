@@ -2,38 +2,30 @@
 
 use super::limits::{READ_BUDGET, explained};
 use super::resolver::{Author, Resolver};
-use super::{catalog, conditions, fields, permissions, routing};
+use super::{catalog, conditions, fields, permissions};
 use crate::api::*;
-use crate::service::access::rules;
 use crate::service::query::{self, rule::User};
 use crate::service::record::document::Document;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 
 pub fn try_rule(view: &View, req: TryRuleRequest) -> Result<TryRuleResponse> {
-    let tried = routing::by_kind(view, req, |_, req| standalone(&req), |view, req| with_schema(view, &req));
-    match tried {
+    match evaluate(view, &req) {
         Ok(reply) => Ok(reply),
         Err(error) if error.is(&BAD_QUERY) => Err(BAD_RULE.because(query::released_text::at_field(&error, "rule"))),
         Err(error) => Err(explained(error, false)),
     }
 }
 
-fn standalone(req: &TryRuleRequest) -> Result<TryRuleResponse> {
-    let rule = rules::parse(req.rule.trim(), &req.user)?;
-    let allowed = req.records.iter().map(|record| query::matches(&rule, &document(record.0.clone())));
-    Ok(TryRuleResponse::default().allowed(allowed.collect()))
-}
-
-fn with_schema(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
-    let schema = catalog::load(view)?;
+fn evaluate(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
+    let schema = catalog::load_for(view, &req.table)?;
     let table = catalog::defined(view, &schema, &req.table)?;
     let (user, mut budget) = (User { id: req.user.clone(), email: req.email.to_lowercase() }, READ_BUDGET);
     let mut resolver = Resolver::new(&schema, view.now(), Author::NewSchema);
     resolver.at("rule", BAD_RULE).query(&table.name, permissions::parse(&schema, &req.rule, &user)?)?;
-    let warnings = conditions::warnings(view, &schema, &resolver.findings)?;
+    let warnings = conditions::warnings(&resolver.findings)?;
     let judge = |record: &JsonObject| {
-        let mut given = TableWrite::default().record(record.clone());
+        let mut given = Write::default().record(record.clone());
         table.ids_as_text(&mut given.record.0);
         let write = table.declared.write(&given, || Ok(None))?;
         let mut data = write.record.0.clone();

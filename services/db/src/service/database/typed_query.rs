@@ -46,7 +46,7 @@ impl<'a> Typed<'a> {
 
     /// Returns the kind that decides how a canonical field is compared. A function overrides the declared one.
     pub fn kind(self, field: &str) -> Kind {
-        if !self.schema.policy.typed_values || field::function(field).is_some() {
+        if field::function(field).is_some() {
             return Kind::Any;
         }
         self.declared(field).map_or(Kind::Any, FieldType::kind)
@@ -129,7 +129,7 @@ impl<'a> Typed<'a> {
 
     /// Says why a field can never be among the values of a lookup, if that is so.
     pub fn lookup_mismatch(self, field: &str, name: &str) -> Option<String> {
-        let lookup = self.schema.lookups.get(name).filter(|_| self.schema.policy.typed_values)?;
+        let lookup = self.schema.lookups.get(name)?;
         let own = self.describe(field);
         let theirs = Typed::of(self.schema, &normalized(&lookup.table)).describe(&lookup.field);
         // An undeclared field can equal any stored value, but no instant.
@@ -164,24 +164,6 @@ impl<'a> Typed<'a> {
         let problem = format!("{} is never {}, which its enum lacks", field::path_of(field), quoted(value));
         Some((problem, meant.map(|meant| format!(". Did you mean {meant:?}?")).unwrap_or_default()))
     }
-
-    /// Warns of a comparison whose result depends on how its times are spelled.
-    pub fn compared_as_text(self, Comparison { field, test, .. }: &Comparison) -> Option<String> {
-        let declared = self.declared(field).filter(|_| field::function(field).is_none())?;
-        let values = match test {
-            Test::In(values) => &values[..],
-            Test::Beside(_, value) => std::slice::from_ref(value),
-            _ => return None,
-        };
-        let is_reliable = |value: &Value| match declared.kind() {
-            Kind::Time => declared.is_stamped && value.as_str().is_some_and(begins_a_stamp),
-            Kind::Date => typed_values::is_date(value),
-            _ => true,
-        };
-        (!values.iter().all(is_reliable)).then(|| {
-            format!("{field} is compared as text. To compare times, write instant({field}) or use edition 2027")
-        })
-    }
 }
 
 const A_TIME: &str = "a time";
@@ -192,11 +174,6 @@ fn is_instant(kind: Kind) -> bool {
 
 fn is_number(kind: Kind) -> bool {
     matches!(kind, Kind::Integer | Kind::Number)
-}
-
-/// Whether a text has the form in which `db` stamps times, or that of its beginning.
-fn begins_a_stamp(text: &str) -> bool {
-    "0000-00-00T00:00:00.000Z".starts_with(&text.replace(|letter: char| letter.is_ascii_digit(), "0"))
 }
 
 /// Converts a constant to the form in which a field of this kind is compared.

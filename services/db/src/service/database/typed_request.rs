@@ -18,9 +18,6 @@ impl Schema {
     /// Gives the order and the fields of a request their current names, and the functions that their types call for.
     pub fn request(&self, table: &str, req: StepRequest) -> StepRequest {
         let mut req = self.declared(table).request(req);
-        if !self.policy.typed_values {
-            return req;
-        }
         let typed = Typed::of(self, table);
         if !field::is_search(&req.order_by) {
             let mut order = keys::of(&req.order_by);
@@ -81,7 +78,7 @@ pub fn show_groups(typed: Typed, group_by: &[String], total_of: &str, groups: &m
 /// when they change, because that leaves nothing in the change log.
 pub fn meaning(schema: &Schema, table: &str, conditions: [&str; 2]) -> Vec<Value> {
     let mut found = vec![];
-    let Some(table) = schema.tables.get(table).filter(|_| schema.policy.typed_values) else { return found };
+    let Some(table) = schema.tables.get(table) else { return found };
     let is_tested = |name: &str| conditions.iter().any(|text| mentions(text, name));
     for (_, field) in table.types.fields().filter(|(name, _)| table.declared.names(name).any(is_tested)) {
         describe("", field, &mut found);

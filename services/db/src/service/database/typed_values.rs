@@ -3,7 +3,7 @@
 use crate::service::record::field;
 use serde_json::{Map, Value};
 use service_support_query::field_types::{FieldType, Kind};
-use wire::failed_at::BadField;
+use wire::BadField;
 
 const DATE_BYTES: usize = "2027-01-31".len();
 const BAD_FIELDS_MAX: usize = 100;
@@ -60,7 +60,7 @@ fn check(declared: &FieldType, value: &Value, path: &dyn Fn() -> String, found: 
 }
 
 /// Returns the keyword that a value breaks, and what is expected instead.
-fn problem(declared: &FieldType, value: &Value) -> Option<(&'static str, &'static str)> {
+pub fn problem(declared: &FieldType, value: &Value) -> Option<(&'static str, &'static str)> {
     match declared.kind() {
         Kind::Time if field::instant(value).is_none() || (is_date(value) && !declared.allows_date()) => {
             Some(("format", "must be a time with seconds and an offset, such as 2027-01-31T12:00:00Z"))

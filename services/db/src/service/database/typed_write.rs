@@ -10,7 +10,7 @@ use sdk::prelude::*;
 use service_support_query::field_types::FieldType;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use wire::failed_at::{BadField, FailedAt};
+use wire::BadField;
 
 /// An error lists this many undeclared fields, and this much of each name.
 const LISTED_MAX: usize = 100;
@@ -19,7 +19,7 @@ const NAME_BYTES_MAX: usize = 256;
 const ID_ATTEMPTS: u32 = 32;
 
 /// Accepts a number as the `id` of a record, if the table has integer ids. Later checks report a missing table.
-pub fn id_as_text(rows: &impl Read, write: &mut TableWrite) {
+pub fn id_as_text(rows: &impl Read, write: &mut Write) {
     if let Some(id) = write.record.0.get_mut("id").filter(|id| id.is_number())
         && let Ok(schema) = catalog::load(rows)
         && catalog::defined(rows, &schema, &write.table).is_ok_and(TableSchema::has_integer_ids)
@@ -51,9 +51,9 @@ pub fn integer_id(rows: &impl Read, schema: &Schema, table: &str) -> Result<Opti
 /// read it.
 pub fn prepare<'a, 'b>(
     table: &TableSchema,
-    given: &'a TableWrite,
+    given: &'a Write,
     mut readable: impl FnMut() -> Result<Option<&'b Data>>,
-) -> Result<Cow<'a, TableWrite>> {
+) -> Result<Cow<'a, Write>> {
     let mut write = table.declared.write(given, &mut readable)?;
     if write.record.0.iter().any(|(name, value)| table.is_numeric_id(name, value)) {
         table.ids_as_text(&mut write.to_mut().record.0);
@@ -86,7 +86,7 @@ pub fn prepare<'a, 'b>(
     }
     let Some(first) = bad.first() else { return Ok(write) };
     let error = INVALID_RECORD.because(format!("{}: {}", first.field, first.problem));
-    Err(FailedAt::attach(error, true, |failed_at| failed_at.fields = bad))
+    Err(error.with_failed_at(|failed_at| failed_at.fields = bad))
 }
 
 /// Describes a `name` that an `object` lacks. `path` leads to it from the record.

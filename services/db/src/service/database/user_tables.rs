@@ -6,11 +6,10 @@ use super::schema::{OnDelete, Schema, TableSchema};
 use super::schema_syntax::bad;
 use super::{catalog, references};
 use crate::api::inner::Reader;
-use crate::service::access::rules::not_allowed;
+use crate::service::access::not_allowed;
 use crate::service::query::rule::User;
 use sdk::prelude::*;
 use service_support_common::user_tables::{FollowDeletionsRequest, RecordCreatedRequest};
-use wire::error::reasons::UPGRADE_PENDING;
 
 /// This row exists in the section of a table of users. Unlike the definition, it stays while the table is left out.
 pub static IDS_ARE_USERS: Row<()> = Row::new("ids_are_users");
@@ -30,10 +29,6 @@ pub fn declare(tx: &mut Tx, schema: &Schema) -> Result<()> {
 
 fn check(tx: &Tx, schema: &Schema, table: &TableSchema) -> Result<()> {
     let place = format!("tables.{}.ids", table.name);
-    // Gate: tables whose ids are users.
-    if !tx.is_active(sdk::Format::V7) {
-        return Err(UPGRADE_PENDING.refuse(format!("{place}: can be used once every node has been upgraded")));
-    }
     if wire::installation::split(&tx.scope().caller).is_some() {
         return Err(bad(&place, "a package has no users of its own: offer an endpoint that deletes a user's records"));
     }

@@ -7,8 +7,8 @@ use jsonschema::error::ValidationErrorKind;
 use jsonschema::{Draft, PatternOptions, ValidationError};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
+use wire::BadField;
 use wire::exact;
-use wire::failed_at::BadField;
 
 const SUBSCHEMAS_MAX: usize = 2000;
 const DEPTH_MAX: usize = 40;

@@ -6,7 +6,6 @@ use super::schema_syntax::{bad, top_level};
 use super::shape::{LIST, TEXT};
 use crate::api::*;
 use crate::service::index::indexed_names;
-use crate::service::query;
 use crate::service::table::head::TableState;
 use crate::service::vector::{self, Declaration, REFUSED, STATE, State, WAITING, Waiting};
 use sdk::prelude::*;
@@ -59,13 +58,6 @@ fn other_use(table: &TableSchema, field: &str) -> Option<&'static str> {
         (is_stamped, "be set to a user or a time"),
     ];
     uses.into_iter().find(|(is_used, _)| *is_used).map(|(_, why)| why)
-}
-
-/// Refuses a schema that an older node could not read.
-pub fn check_format(tx: &Tx, schema: &Schema) -> Result<()> {
-    let has_vectors = schema.source.tables.values().any(|table| table.get("vector").is_some());
-    // Gate: vectors.
-    if has_vectors && !tx.is_active(sdk::Format::V7) { Err(query::pending("vector", 7)) } else { Ok(()) }
 }
 
 /// Says why the field in `from` can have no text, if that is so.

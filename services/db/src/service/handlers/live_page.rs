@@ -6,12 +6,12 @@
 
 use super::reads;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
+use crate::service::access;
 use crate::service::live::subscription::Subscription;
 use crate::service::query::order;
 use crate::service::record::outline;
 use crate::service::table::kind::{Kind, Target};
-use crate::service::unparsed::{PageV3, WatchPage, bodies};
+use crate::service::unparsed::{self, WatchPage, bodies};
 use sdk::EndUser;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
@@ -28,27 +28,19 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 struct Page {
     cx: Cx,
-    out: Sink<PageV3>,
+    out: Sink<unparsed::Page>,
     user: Option<EndUser>,
-    read: ReadV3Request,
+    read: ReadRequest,
     target: Target,
     /// The digest of the last item.
     sent: Option<Vec<u8>>,
 }
 
-pub async fn watch(cx: Cx, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
-    watch_as(cx, None, req, out).await
-}
-
-pub async fn user_watch(cx: Cx, user: EndUser, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
-    watch_as(cx, Some(user), req, out).await
-}
-
-async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
+pub async fn watch(cx: Cx, user: Option<EndUser>, req: WatchPage, out: Sink<unparsed::Page>) -> Result<()> {
     let WatchPageRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } =
         req.body;
-    let target = Target::resolve(&cx, table.clone())?;
-    let read = ReadV3Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
+    let target = Target::resolve(table.clone())?;
+    let read = ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
     let mut page = Page { cx, out, user, read, target, sent: None };
     // The first read comes before all else, so that a request is refused exactly as by `Read`.
     let first = Box::pin(reads::read_text(&page.cx, page.user.as_ref(), page.read.clone())).await?;
@@ -113,25 +105,16 @@ impl Page {
     }
 
     fn bindings(&self) -> Bindings {
-        Bindings::default().reader(self.user.as_ref().map(rules::database_reader))
+        Bindings::default().reader(self.user.as_ref().map(access::reader))
     }
 
     fn own_query(&self, table: &str) -> Result<InterestsRequest> {
-        let ReadV3Request { id, query, params, order_by, order, .. } = &self.read;
-        let mut filter = Filter::default().bindings(self.bindings());
-        let has_both = self.target.kind == Kind::Database && rules::has_both(id, query);
-        // Gate: an id beside the query of a live page, to which the database's edition may apply both.
-        let sends_both = has_both && self.cx.is_active(sdk::Format::V7);
-        if id.is_empty() || sends_both {
-            (filter.query, filter.bindings.params) = (query.clone(), params.clone());
-        } else {
-            filter.query = "id == $id".into();
-            filter.bindings.params.0.insert("id".into(), id.as_str().into());
-        }
+        let ReadRequest { id, query, params, order_by, order, .. } = &self.read;
+        let filter = Filter::default().query(query.clone()).bindings(self.bindings().params(params.clone()));
         Ok(InterestsRequest::default()
             .table(table.into())
             .filter(filter)
-            .id(if sends_both { id.clone() } else { String::new() })
+            .id(id.clone())
             .order_by(order::requested(order_by, order)?.0))
     }
 

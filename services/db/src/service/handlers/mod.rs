@@ -1,9 +1,6 @@
 //! The handlers of the public endpoints that read, write and search records. They store nothing themselves, and call
 //! the entities of a table.
 
-pub mod earlier;
-pub mod extended_writes;
-mod formats;
 pub mod get;
 pub mod groups;
 pub mod indexes;
@@ -12,5 +9,4 @@ pub mod near;
 pub mod reads;
 pub mod rules;
 pub mod search;
-pub mod user_writes;
 pub mod writes;

@@ -1,11 +1,12 @@
 //! The handler of `Search` with `near`. A text is embedded only after the table has admitted the caller and the query.
 
+use super::reads;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
+use crate::service::access;
 use crate::service::query::page::page_size;
 use crate::service::record::field;
-use crate::service::table::kind::{Kind, Target};
-use crate::service::unparsed::bodies::SearchPageV2;
+use crate::service::table::kind::Kind;
+use crate::service::unparsed::bodies::SearchPage;
 use crate::service::vector::values;
 use sdk::EndUser;
 use sdk::prelude::*;
@@ -24,8 +25,8 @@ impl LimitedService for Db {
     const NAME: &'static str = "db";
 }
 
-pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchV2Request) -> Result<SearchPageV2> {
-    let SearchV2Request { table, text, query, params, limit, cursor, fields, near } = req;
+pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<SearchPage> {
+    let SearchRequest { table, text, query, params, limit, cursor, fields, near } = req;
     if !text.is_empty() {
         return Err(bad_near("cannot be combined with text: send one of them"));
     }
@@ -34,14 +35,14 @@ pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchV2Request) -> Re
     }
     let want = page_size(0, limit)?;
     let fields = field::outermost_paths(&fields)?;
-    rules::check_asked(cx, &table, "", &query, &params.0, user)?;
-    let table = Target::resolve(cx, table)?;
+    let table = access::table(user, table)?;
+    let bindings = reads::bind(user, &table, &query, params)?;
     if table.kind != Kind::Database {
         return Err(NO_SEARCH.because("near: only the tables of a database have vectors"));
     }
     let request = FindNearestRequest::default()
         .step(StepRequest { part: table.name, query, fields, want, ..Default::default() })
-        .bindings(Bindings::default().params(params).reader(user.map(rules::database_reader)));
+        .bindings(bindings);
     let found = match near.0 {
         Value::String(text) => near_text(cx, user, request, text).await?,
         list @ Value::Array(_) => {
@@ -52,7 +53,7 @@ pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchV2Request) -> Re
     };
     let Nearest { records, versions, scores, warnings, waiting, examined, .. } = found;
     trace::note_rows(examined.unsigned_abs());
-    Ok(SearchPageV2 { total: records.len() as i32, records, versions, cursor, warnings, scores, waiting })
+    Ok(SearchPage { total: records.len() as i32, records, versions, cursor, warnings, scores, waiting })
 }
 
 fn bad_near(why: impl std::fmt::Display) -> Error {

@@ -1,143 +1,167 @@
-//! The handlers that write. Each validates its request, looks the table up in the directory, and sends a command to the
-//! table's head.
+//! The handlers that write records. `Create`, `Update` and `Delete` are batches of one write. A `user` is the end user
+//! who writes. It is absent for an ordinary token.
 //!
 //! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before
 //! (P12), even if the table has been renamed, or dropped and created again, in the meantime.
 
-use super::formats::need_format_4;
 use crate::api::{inner::*, *};
+use crate::service::access;
 use crate::service::database::submit;
 use crate::service::record::stored;
 use crate::service::table::kind::{Kind, Target};
-use crate::service::unparsed::{self, bodies, bodies::Write};
+use crate::service::unparsed::bodies::{Apply, Batch, Transact, Write};
+use crate::service::unparsed::{self, bodies};
 use crate::service::write::commit::not_found;
 use crate::service::write::positions::Positions;
 use crate::service::write::validation::{check_depth, complete_id};
+use sdk::EndUser;
 use sdk::prelude::*;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use service_support_common::inner::call;
 use service_support_common::versions;
 use std::collections::BTreeSet;
-use wire::exact;
 
-pub fn of_create(req: unparsed::Create) -> unparsed::Batch {
-    let bodies::Create { table, record, id } = req.body;
-    bodies::Batch { table, writes: vec![Write { op: Op::Create, id, record, unset: vec![], if_version: 0 }] }.into()
+pub async fn create(cx: Cx, user: Option<EndUser>, req: unparsed::Create) -> Result<CreateResponse> {
+    let bodies::Create { table, record, id, returning } = req.body;
+    single(cx, user, table, Write { op: Op::Create, id, record, ..Default::default() }, returning).await
 }
 
-pub fn of_update(req: unparsed::Update) -> unparsed::Batch {
-    let bodies::Update { table, id, record, unset, upsert, if_version } = req.body;
-    let op = if upsert { Op::Upsert } else { Op::Update };
-    bodies::Batch { table, writes: vec![Write { op, id, record, unset, if_version }] }.into()
+pub async fn update(cx: Cx, user: Option<EndUser>, req: unparsed::Update) -> Result<UpdateResponse> {
+    let req = req.body;
+    let bodies::Update { id, record, unset, if_version, increment, add, remove, r#where, params, on, .. } = req;
+    let op = if req.upsert { Op::Upsert } else { Op::Update };
+    let finds_id = !on.is_empty();
+    let table = String::new();
+    let write = Write { op, table, id, record, unset, if_version, increment, add, remove, r#where, params, on };
+    let CreateResponse { id, version, record } = single(cx, user, req.table, write, req.returning).await?;
+    Ok(UpdateResponse { version, id: finds_id.then_some(id), record })
 }
 
-pub async fn create(cx: Cx, req: unparsed::Create) -> Result<CreateResponse> {
-    let mut done = batch(cx, of_create(req)).await?;
-    Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0] })
-}
-
-pub async fn update(cx: Cx, req: unparsed::Update) -> Result<UpdateResponse> {
-    Ok(UpdateResponse { version: batch(cx, of_update(req)).await?.versions[0] })
-}
-
-pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteRequest) -> Result<DeleteResponse> {
-    let table = Target::resolve(&cx, table)?;
-    if table.kind == Kind::Database {
-        let write = Write { op: Op::Delete, id, if_version, ..Default::default() };
-        return submit::batch(&cx, None, &table.name, vec![write]).await.map(|_| DeleteResponse {});
+pub async fn delete(cx: Cx, user: Option<EndUser>, req: DeleteRequest) -> Result<DeleteResponse> {
+    let DeleteRequest { table, id, if_version, r#where, params, returning } = req;
+    let write = Write { op: Op::Delete, id, if_version, r#where, params, ..Default::default() };
+    if Kind::of(&table) == Kind::Standalone && write.is_plain() && !returning {
+        return erase(&cx, access::table(user.as_ref(), table)?, write).await.map(|()| DeleteResponse::default());
     }
-    let erase = async { call(&cx, EraseRequest { table: table.pin(&cx).await?, id, if_version }).await };
-    if Kind::Standalone.if_there(erase.await)?.is_none() {
-        versions::check(None, false, if_version)?;
-    }
-    Ok(DeleteResponse {})
+    Ok(DeleteResponse { record: single(cx, user, table, write, returning).await?.record })
 }
 
-/// Validates the writes of a batch, and completes their ids.
-pub fn check_all(cx: &Cx, table: &str, writes: &mut [Write]) -> Result<()> {
-    let (mut ids, positions) = (BTreeSet::new(), Positions::in_handler(cx, writes.len()));
-    for (at, write) in writes.iter_mut().enumerate() {
-        let record = write.record.parsed()?.0;
-        // The payload hash of the command must not depend on how the caller has laid out its JSON.
-        write.record.0 = stored::printed(&record);
-        check(Kind::of(table), write, &record).map_err(|error| positions.write(error, at))?;
-        // An older node would index a big integer as an object.
-        if record.values().any(has_big_integer) {
-            need_format_4(cx, "an integer beyond 64 bits")?;
+async fn single(cx: Cx, user: Option<EndUser>, table: String, write: Write, returning: bool) -> Result<CreateResponse> {
+    let request = Batch { table, writes: vec![write], returning, keep_stamps: false };
+    let mut done = batch(cx, user, request.into()).await?;
+    let record = done.records.and_then(|mut records| records.pop()).flatten();
+    Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0], record })
+}
+
+pub async fn batch(cx: Cx, user: Option<EndUser>, req: unparsed::Batch) -> Result<BatchResponse> {
+    let mut batch = req.body;
+    let is_plain = batch.is_plain();
+    check_all(&mut batch)?;
+    let Batch { table, mut writes, returning, keep_stamps } = batch;
+    let target = access::table(user.as_ref(), table)?;
+    let Some((database, table)) = target.name.split_once('/') else {
+        if !is_plain {
+            return Err(BAD_TABLE.because("table: this request needs a table of a database, such as shop/orders"));
         }
-        if !write.id.is_empty() && !ids.insert(write.id.clone()) {
-            return Err(positions.write(BAD_ID.because(format!("id {} appears twice in the batch", write.id)), at));
+        let Committed { ids, versions } = commit(&cx, target, writes).await?;
+        return Ok(BatchResponse { ids, versions, records: None });
+    };
+    writes.iter_mut().for_each(|write| write.table = table.into());
+    let transaction = Transact { database: database.into(), writes, returning, keep_stamps, ..Default::default() };
+    let TransactResponse { ids, versions, records } =
+        submit::send(&cx, user.as_ref(), Apply::new(transaction, !is_plain)).await?;
+    Ok(BatchResponse { ids, versions, records })
+}
+
+/// Validates the writes of a batch. Unlike a transaction, it has no empty new record, and no two writes with one id.
+fn check_all(batch: &mut Batch) -> Result<()> {
+    let (kind, is_plain) = (Kind::of(&batch.table), batch.is_plain());
+    let (mut ids, positions) = (BTreeSet::new(), Positions::among(batch.writes.len()));
+    for (at, write) in batch.writes.iter_mut().enumerate() {
+        let record = write.record.parsed()?;
+        // The payload hash of the command must not depend on how the caller has laid out its JSON.
+        write.record.0 = stored::printed(&record.0);
+        let id = check(kind, write, &record).map_err(|error| positions.write(error, at))?;
+        if !id.is_empty() && !ids.insert(id.clone()) {
+            return Err(positions.write(BAD_ID.because(format!("id {id} appears twice in the batch")), at));
+        }
+        // The payload hashes of stored batches include the record's id only in this case.
+        if is_plain {
+            write.id = id;
         }
     }
     Ok(())
 }
 
-pub async fn batch(cx: Cx, req: unparsed::Batch) -> Result<BatchResponse> {
-    let bodies::Batch { table, mut writes } = req.body;
-    check_all(&cx, &table, &mut writes)?;
-    let table = Target::resolve(&cx, table)?;
-    if table.kind == Kind::Database {
-        return submit::batch(&cx, None, &table.name, writes).await;
+/// Makes the checks that need no stored rows, and returns the write's id, which may come from its record.
+fn check(kind: Kind, write: &Write, JsonObject(record): &JsonObject) -> Result<String> {
+    if !write.table.is_empty() {
+        return Err(BAD_TABLE.because("table: a batch has one table. To write to several, use Transact"));
     }
+    let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
+    if record.is_empty() && !needs_none && !write.has_operators() {
+        return Err(BAD_RECORD.because("missing record"));
+    }
+    check_depth(record)?;
+    let mut id = write.id.clone();
+    // Only the database knows whether its table has integer ids.
+    if kind == Kind::Standalone || !id.is_empty() || !record.get("id").is_some_and(Value::is_number) {
+        complete_id(if write.on.is_empty() { write.op } else { Op::Create }, record, &mut id)?;
+    }
+    Ok(id)
+}
+
+/// Sends writes to the head of a standalone table.
+async fn commit(cx: &Cx, target: Target, writes: Vec<Write>) -> Result<Committed> {
+    let entry =
+        |Write { op, id, record, unset, if_version, .. }| CommitEntry { op, id, record: record.0, unset, if_version };
+    let writes: Vec<CommitEntry> = writes.into_iter().map(entry).collect();
     // The loop repeats only if the table is dropped between the lookup and the commit.
     loop {
-        let table = match without_table(&cx, &writes) {
-            None => table.clone().open(&cx).await?,
-            Some(answer) => match Kind::Standalone.if_there(table.clone().pin(&cx).await)? {
+        let table = match without_table(&writes) {
+            None => target.clone().open(cx).await?,
+            Some(answer) => match Kind::Standalone.if_there(target.clone().pin(cx).await)? {
                 Some(table) => table,
                 None => return answer,
             },
         };
-        let commit = unparsed::Commit::from(bodies::Batch { table, writes: writes.clone() });
-        if let Some(done) = Kind::Standalone.if_there(call(&cx, commit).await)? {
+        let committed = call(cx, CommitRequest { table, writes: writes.clone() }).await;
+        if let Some(done) = Kind::Standalone.if_there(committed)? {
             return Ok(done);
         }
     }
 }
 
 /// The result of these writes if the table does not exist, or `None` if they create it.
-fn without_table(cx: &Cx, writes: &[Write]) -> Option<Result<BatchResponse>> {
+fn without_table(writes: &[CommitEntry]) -> Option<Result<Committed>> {
     for (at, write) in writes.iter().enumerate() {
         let held =
             if write.op == Op::Update { Err(not_found()) } else { versions::check(None, false, write.if_version) };
         if let Err(error) = held {
-            return Some(Err(Positions::in_handler(cx, writes.len()).write(error, at)));
+            return Some(Err(Positions::among(writes.len()).write(error, at)));
         }
     }
     let deleted = writes.iter().map(|write| (write.op == Op::Delete).then(|| write.id.clone()));
-    Some(Ok(BatchResponse { ids: deleted.collect::<Option<_>>()?, versions: vec![0; writes.len()] }))
+    Some(Ok(Committed { ids: deleted.collect::<Option<_>>()?, versions: vec![0; writes.len()] }))
 }
 
-/// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
-fn check(kind: Kind, write: &mut Write, record: &Map<String, Value>) -> Result<()> {
-    let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
-    if record.is_empty() && !needs_none {
-        return Err(BAD_RECORD.because("missing record"));
-    }
-    check_depth(record)?;
-    // Only the database knows whether its table has integer ids.
-    if kind == Kind::Database && write.id.is_empty() && record.get("id").is_some_and(Value::is_number) {
-        return Ok(());
-    }
-    complete_id(write.op, record, &mut write.id)
-}
-
-fn has_big_integer(value: &Value) -> bool {
-    match value {
-        Value::Array(items) => items.iter().any(has_big_integer),
-        Value::Object(fields) => exact::digits(value).is_some() || fields.values().any(has_big_integer),
-        _ => false,
+/// Deletes a record of a standalone table with the command that also runs when the disk is full.
+async fn erase(cx: &Cx, target: Target, Write { id, if_version, .. }: Write) -> Result<()> {
+    let erase = async { call(cx, EraseRequest { table: target.pin(cx).await?, id, if_version }).await };
+    match Kind::Standalone.if_there(erase.await)? {
+        Some(Done {}) => Ok(()),
+        None => versions::check(None, false, if_version),
     }
 }
 
 pub async fn truncate(cx: Cx, req: TruncateRequest) -> Result<TruncateResponse> {
-    let table = Target::resolve(&cx, req.table)?.pin(&cx).await?;
+    let table = Target::resolve(req.table)?.pin(&cx).await?;
     call(&cx, ClearRequest { table }).await.map(|_| TruncateResponse {})
 }
 
 pub async fn configure_table(cx: Cx, req: ConfigureTableRequest) -> Result<ConfigureTableResponse> {
     let ConfigureTableRequest { table, split_rows, max_rows, scan_rows } = req;
-    let table = Target::resolve(&cx, table)?.open(&cx).await?;
+    let table = Target::resolve(table)?.open(&cx).await?;
     call(&cx, LimitRequest { table, split_rows, max_rows, scan_rows }).await?;
     Ok(ConfigureTableResponse {})
 }

@@ -1,14 +1,13 @@
 //! Tracks the records in which the path of an index passes through an array.
 //!
 //! An index has one value per record, and stores such a record under the value "missing". A query that uses the index
-//! must still test the record, because any item of the array may match. In format 4 the index therefore lists these
-//! records separately. An older index gets its list from a background scan. The scan starts with the first write to the
-//! part, or with the first query that needs the list. Until the list is complete, queries test every record indexed as
-//! "missing".
+//! must still test the record, because any item of the array may match. The index therefore lists these
+//! records separately. An index that was stored in format 3 gets its list from a background scan. The scan starts with
+//! the first write to the part, or with the first query that needs the list. Until the list is complete, queries test
+//! every record indexed as "missing".
 //!
 //! These *extra* records are read by a second series of steps, so the plan for the index's values keeps its order and
-//! its cost. They do not count towards the table's `scan_rows`, so they never cause a query to be refused. In format 3
-//! they are not read, because an older node could not continue those steps.
+//! its cost. They do not count towards the table's `scan_rows`, so they never cause a query to be refused.
 //!
 //! A [compound](super::definition) index keeps such a list from the start, and has no other entries for the records in
 //! the list.
@@ -18,7 +17,6 @@ use crate::api::inner::BuildRequest;
 use crate::service::record::document::Document;
 use crate::service::record::stored::{self, place};
 use crate::service::record::{field, keys};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::sort_key::{SortKey, Span};
 
@@ -45,7 +43,6 @@ pub fn extra(view: &impl Read, index: &FieldIndex) -> Result<Extra> {
     } else if needs_scan(index) {
         match view.get_at(&SCANNED, &index.number)? {
             Some(COMPLETE) => listed,
-            None if !view.is_active(Format::V4) => return Ok(Extra::Nothing),
             _ => missing,
         }
     } else if definition::layout(&index.field).iter().any(|key| key.has_items || field::is_nested(&key.field)) {
@@ -71,9 +68,6 @@ pub fn is_tracked(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
         return Ok(false);
     }
     if tx.get_at(&SCANNED, &index.number)?.is_none() {
-        if !tx.is_active(Format::V4) {
-            return Ok(false);
-        }
         tx.put_at(&SCANNED, &index.number, &0)?;
         scan_later(tx)?;
     }
@@ -82,7 +76,7 @@ pub fn is_tracked(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
 
 /// Marks the list of a new index as complete: its build visits every record, so it needs no scan.
 pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
-    if needs_scan(index) && tx.is_active(Format::V4) {
+    if needs_scan(index) {
         tx.put_at(&SCANNED, &index.number, &COMPLETE)?;
     }
     Ok(())

@@ -48,7 +48,7 @@ pub fn name(fields: &[String], unique: bool) -> Result<String> {
         "only one field can be items()".into()
     } else if arrays > 0 && unique {
         "an index of items() cannot be unique".into()
-    } else if name.len() > NAME_BYTES_MAX && keys::needs_format_5(&name) {
+    } else if name.len() > NAME_BYTES_MAX && (keys::is_compound(&list) || field::lower_path(&name).is_some()) {
         format!("the fields together are over {NAME_BYTES_MAX} bytes")
     } else {
         return Ok(name);

@@ -1,7 +1,7 @@
 //! Brings the `instant()` indexes of earlier releases up to date.
 //!
 //! Before format 5, a time with an offset of whole hours, as in `2025-04-02 09:15:00+00`, was indexed as "missing".
-//! Once format 5 is active, a scan indexes these records again by their time. In each partition of a table, the scan
+//! A scan indexes these records again by their time. In each partition of a table, the scan
 //! starts with the first write, or with the first query that needs the index. Until it ends, queries also test the
 //! records that are indexed as "missing". A query that reads in several steps can still miss a record that is indexed
 //! again meanwhile.
@@ -11,12 +11,10 @@ use crate::api::inner::BuildRequest;
 use crate::service::record::document::Document;
 use crate::service::record::stored;
 use crate::service::record::{field, keys};
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 
-/// The `created` version of the last record that the scan has checked, keyed by index number. Once this row exists,
-/// writes index a time with an offset like `+00` by its value instead of as "missing".
+/// The `created` version of the last record that the scan has checked, keyed by index number.
 pub static REFILED: Table<i64, i64> = Table::new("instants_refiled");
 const COMPLETE: i64 = i64::MAX;
 
@@ -37,24 +35,21 @@ pub fn is_outdated(rows: &impl Read, index: &FieldIndex) -> Result<bool> {
     if path(index).is_none() {
         return Ok(false);
     }
-    Ok(rows.get_at(&REFILED, &index.number)?.map_or(rows.is_active(Format::V5), |last| last != COMPLETE))
+    Ok(rows.get_at(&REFILED, &index.number)?.is_none_or(|last| last != COMPLETE))
 }
 
-/// Whether writes must still index records as earlier releases do. Starts the scan if it is due.
-pub fn files_as_released(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
+/// Starts the scan of an index that needs one, unless it has begun.
+pub fn start_scan(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
     if path(index).is_none() || tx.get_at(&REFILED, &index.number)?.is_some() {
-        return Ok(false);
-    }
-    if !tx.is_active(Format::V5) {
-        return Ok(true);
+        return Ok(());
     }
     tx.put_at(&REFILED, &index.number, &0)?;
-    scan_later(tx).map(|()| false)
+    scan_later(tx)
 }
 
 /// Marks a new index as up to date.
 pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
-    if path(index).is_some() && tx.is_active(Format::V5) {
+    if path(index).is_some() {
         tx.put_at(&REFILED, &index.number, &COMPLETE)?;
     }
     Ok(())
@@ -64,9 +59,7 @@ pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
 /// index, they are kept, because their writes were already accepted.
 pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
     for index in indexes.iter().filter(|index| !index.has_failed()) {
-        if files_as_released(tx, index)? {
-            continue;
-        }
+        start_scan(tx, index)?;
         let Some(last) = tx.get_at(&REFILED, &index.number)?.filter(|last| *last != COMPLETE) else { continue };
         let records = stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)?;
         for record in &records {

@@ -62,8 +62,7 @@ pub enum State {
     Building(i64),
     Ready,
     Failed(String),
-    /// The index is [`outdated`]. Each of its keys has the values that backfills have given it. Written since
-    /// format 7.
+    /// The index is [`outdated`]. Each of its keys has the values that backfills have given it.
     Outdated(Vec<Vec<SortKey>>),
 }
 
@@ -153,16 +152,13 @@ impl FieldIndex {
             _ => {}
         }
         let may_move = self.is_outdated() && (was != is || was.is_none());
-        let (mut was, mut is) = (was.unwrap_or_default(), is.unwrap_or_default());
+        let (mut was, is) = (was.unwrap_or_default(), is.unwrap_or_default());
         if let Some(old) = old.filter(|_| may_move) {
             was = self.stored_values(tx, old, id)?;
         }
         let [was_missing, is_missing] = [old, new].map(|of| of.is_some_and(|of| instants::was_missing(self, of)));
-        if instants::files_as_released(tx, self)? {
-            for (values, _) in [(&mut was, was_missing), (&mut is, is_missing)].into_iter().filter(|(_, is)| *is) {
-                *values = BTreeSet::from([SortKey::of(None)]);
-            }
-        } else if was_missing && (was != is || !is_missing) {
+        instants::start_scan(tx, self)?;
+        if was_missing && (was != is || !is_missing) {
             // The old entries are under "missing" or under the time, depending on whether they have been migrated.
             was.insert(SortKey::of(None));
             std::mem::take(&mut was).iter().try_for_each(|value| self.remove(tx, value, id, created))?;

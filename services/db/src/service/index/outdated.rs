@@ -11,7 +11,6 @@ use super::arrays::{self, Extra};
 use super::{ENTRIES, FieldIndex, State, definition};
 use crate::service::record::document::Document;
 use crate::service::record::field;
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeSet;
@@ -24,8 +23,7 @@ impl FieldIndex {
     pub fn outdate(&mut self, rows: &impl Read, fields: &JsonObject) -> Result<bool> {
         let is_plain = !self.unique && !field::is_search(&self.field);
         let is_complete = self.is_usable() && is_plain && arrays::extra(rows, self)? != Extra::Missing;
-        // Gate: outdated indexes.
-        if !is_complete || !rows.is_active(Format::V7) {
+        if !is_complete {
             return Ok(false);
         }
         let filled = Document { id: "".into(), data: fields.0.clone() };

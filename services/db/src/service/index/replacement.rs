@@ -4,7 +4,6 @@
 use super::{FieldIndex, State, build_later, definition};
 use crate::service::record::field;
 use crate::service::record::stored::RECORDS;
-use sdk::Format;
 use sdk::prelude::*;
 
 /// The name of each index, and whether it is unique.
@@ -27,13 +26,10 @@ pub fn reconcile(
     wanted: &Listed,
     made: &mut i64,
 ) -> Result<()> {
-    // A node of an earlier release would never remove a replaced index.
-    let has_format_6 = tx.is_active(Format::V6);
-    let replaces = has_format_6 && wanted.iter().any(|index| !before.contains(index));
+    let replaces = wanted.iter().any(|index| !before.contains(index));
     // A push adds the successor of an index, and a later one with `--prune` removes the index.
-    let is_succeeded = |old: &FieldIndex| {
-        has_format_6 && old.unique && wanted.iter().any(|(name, unique)| *unique && share_field(name, &old.field))
-    };
+    let is_succeeded =
+        |old: &FieldIndex| old.unique && wanted.iter().any(|(name, unique)| *unique && share_field(name, &old.field));
     let stays = |index: &FieldIndex| match is_listed(index, wanted) {
         true => !index.has_failed(),
         false => index.is_built() && (replaces || is_succeeded(index) || !is_listed(index, before)),

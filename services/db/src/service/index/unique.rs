@@ -6,7 +6,7 @@ use crate::service::record::document::Document;
 use crate::service::record::{field, keys};
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
-use wire::failed_at::{BadField, FailedAt};
+use wire::BadField;
 
 /// A record that has taken a value which another record had at that time.
 pub struct Duplicate {
@@ -36,7 +36,7 @@ impl Duplicate {
             problem: "another record has the same value".into(),
         };
         let fields = definition::layout(&self.index.field).iter().map(bad).collect();
-        Err(FailedAt::attach(self.error(), rows.is_active(sdk::Format::V6), |failed_at| failed_at.fields = fields))
+        Err(self.error().with_failed_at(|failed_at| failed_at.fields = fields))
     }
 
     fn error(&self) -> Error {

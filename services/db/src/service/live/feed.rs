@@ -1,12 +1,12 @@
 //! The queries behind a live query: they read the change log, and test each changed record against a watcher's filter
 //! as it was before and after the change. Earlier states come from the [history].
 
-use crate::api::{inner::*, *};
-use crate::service::access::rules;
-use crate::service::query::{self, ALWAYS, Query, relations};
+use crate::api::inner::*;
+use crate::service::query::{self, ALWAYS, Query, asked, relations};
 use crate::service::record::stored::Record;
 use crate::service::table::head::{self, TableState};
 use crate::service::table::history;
+use crate::service::table::kind::Kind;
 use crate::service::table::part::{self, Part};
 use sdk::prelude::*;
 use std::cell::Cell;
@@ -15,11 +15,7 @@ use std::cell::Cell;
 const WORK_BYTES: usize = 1 << 20;
 
 pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
-    if req.after < rules::check_current(view, req.filter.bindings.reader.as_ref())? {
-        return Err(CHANGES_GONE.because("after: the table's read rule has changed since this version"));
-    }
-    let (query, rule) = conditions(&req.filter)?;
-    feed_of(view, &req, query, rule)
+    feed_of(view, &req, condition("", &req.filter)?, ALWAYS)
 }
 
 /// Reads the changes for a watcher whose `rule` is known. `query` is the watcher's query together with that rule.
@@ -39,7 +35,7 @@ pub fn effects(view: &View, req: EffectsRequest) -> Result<Effects> {
     if Part::load(view)?.mark < req.mark {
         return Ok(Effects::default());
     }
-    Ok(Effects { effects: examine(view, &req.filter, conditions(&req.filter)?, &req.changes)? })
+    Ok(Effects { effects: examine(view, &req.filter, (condition("", &req.filter)?, ALWAYS), &req.changes)? })
 }
 
 /// Returns whether an ordinary token's filter needs the content of records, and not only the change log.
@@ -47,9 +43,9 @@ pub fn needs_records(filter: &Filter) -> bool {
     filter.records || !filter.query.trim().is_empty()
 }
 
-/// Returns the query together with the rule, and the rule alone, for a standalone table.
-pub fn conditions(filter: &Filter) -> Result<(Query, Query)> {
-    Ok((rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?))
+/// Returns the condition of a watcher of a standalone table.
+pub fn condition(id: &str, filter: &Filter) -> Result<Query> {
+    asked::parse(Kind::Standalone, id, &filter.query, &filter.bindings.params.0, None)
 }
 
 /// Tests the changes against the filter, in order, until the work limit is reached. At least one change is tested.

@@ -2,7 +2,6 @@
 
 use super::feed;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
 use crate::service::query::fingerprint::{self, Clauses};
 use crate::service::table::head::{self, HEAD};
 use crate::service::table::history;
@@ -19,13 +18,6 @@ pub fn digest(context: &impl Serialize) -> Result<String> {
     Ok(sdk::hex(&Sha256::digest(wire::endpoint::encode(context)?)[..16]))
 }
 
-/// Returns the context of a standalone table, and fails if the table was dropped.
-fn context(view: &View) -> Result<String> {
-    Part::load(view)?;
-    let stored = view.get_or_default(&RULES)?;
-    digest(&(stored.rules.read, stored.read_since))
-}
-
 /// Returns the interest in the next changes of the table in `section`. It fills in the version of `position`.
 pub fn interest(section: &View, position: LogPosition, clauses: Clauses, needs_records: bool) -> Result<Interest> {
     let needs_history = (needs_records || !clauses.is_empty()) && section.get_or_default(&RULES)?.rules.read.is_empty();
@@ -33,17 +25,16 @@ pub fn interest(section: &View, position: LogPosition, clauses: Clauses, needs_r
     Ok(Interest { position, clauses, is_source: false, needs_history })
 }
 
-pub fn interests(view: &View, InterestsRequest { table, mut filter, .. }: InterestsRequest) -> Result<Interests> {
-    let position = LogPosition::default().table(table).context(context(view)?);
-    rules::fill_in(view, filter.bindings.reader.as_mut())?;
-    rules::check_current(view, filter.bindings.reader.as_ref())?;
-    let (query, rule) = feed::conditions(&filter)?;
-    let own = interest(view, position, fingerprint::of_query(&query, None), feed::needs_records(&filter))?;
-    Ok(Interests { own, rule: fingerprint::of_query(&rule, None), related: vec![] })
+/// A standalone table has no context, because only its changes affect its queries.
+pub fn interests(view: &View, InterestsRequest { table, filter, id, .. }: InterestsRequest) -> Result<Interests> {
+    Part::load(view)?;
+    let clauses = fingerprint::of_query(&feed::condition(&id, &filter)?, None);
+    let own = interest(view, LogPosition::default().table(table), clauses, feed::needs_records(&filter))?;
+    Ok(Interests::default().own(own))
 }
 
 pub fn fingerprints(view: &View, req: FingerprintsRequest) -> Result<Fingerprints> {
-    read_logs(view, &req.positions, |_| Ok((String::new(), context(view)?)))
+    read_logs(view, &req.positions, |_| Part::load(view).map(|_| (String::new(), String::new())))
 }
 
 /// Reads the changes after each position. `locate` returns the section of its table, and its current context.

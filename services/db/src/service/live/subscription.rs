@@ -1,4 +1,4 @@
-//! Lets a stream sleep in its node's [index](super::index) until a change concerns it. This needs format 6.
+//! Lets a stream sleep in its node's [index](super::index) until a change concerns it.
 //!
 //! A service has no background tasks, so one of the sleeping streams, the *reader*, follows the changes for all. It
 //! passes that job on as soon as it has anything else to do, so a slow client delays nobody.
@@ -18,7 +18,7 @@ use std::time::Duration;
 /// How long one wait for changes lasts.
 pub const WAIT: Duration = Duration::from_secs(10);
 /// How often a query that uses `$now` runs again.
-pub const TICK: Duration = Duration::from_secs(1);
+const TICK: Duration = Duration::from_secs(1);
 
 /// An account, and the key of a database or of a standalone table.
 type Entity = (Arc<str>, String);

@@ -26,10 +26,9 @@ pub struct Totals {
     /// The value of each field that is grouped by.
     pub values: Vec<Value>,
     pub records: i32,
-    pub numbers: AggregateResponse,
-    #[serde(default)]
+    pub numbers: Numbers,
     pub texts: Texts,
-    /// Whether the texts are results of `instant()`. Only format 7 has this.
+    /// Whether the texts are results of `instant()`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_instants: bool,
 }
@@ -62,7 +61,7 @@ impl Texts {
 
 impl Groups {
     /// Adds a record that has these values in the fields to group by.
-    pub fn add_record(&mut self, values: Vec<Value>, numbers: AggregateResponse, texts: Texts) -> Result<()> {
+    pub fn add_record(&mut self, values: Vec<Value>, numbers: Numbers, texts: Texts) -> Result<()> {
         let key = SortKey(values.iter().flat_map(|value| SortKey::of(Some(value)).0).collect());
         self.add(key, Totals { values, records: 1, numbers, texts, has_instants: false })
     }
@@ -124,7 +123,7 @@ impl Groups {
     }
 }
 
-pub fn check_sum(totals: &AggregateResponse) -> Result<()> {
+pub fn check_sum(totals: &Numbers) -> Result<()> {
     if totals.sum.is_finite() {
         Ok(())
     } else {
@@ -133,12 +132,12 @@ pub fn check_sum(totals: &AggregateResponse) -> Result<()> {
 }
 
 /// Adds `more` to `totals`.
-pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
+pub fn add(totals: &mut Numbers, more: &Numbers) {
     if totals.count == 0 {
         *totals = more.clone();
     } else if more.count > 0 {
         let (count, sum) = (totals.count.saturating_add(more.count), decimal::add(totals.sum, more.sum));
         let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
-        *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
+        *totals = Numbers { count, sum, avg: sum / f64::from(count), min, max };
     }
 }

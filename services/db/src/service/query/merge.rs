@@ -9,12 +9,10 @@ use super::related::Derived;
 use super::step;
 use crate::api::{inner::*, *};
 use crate::service::index::arrays::Extra;
-use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
 use crate::service::unparsed::bodies;
-use sdk::Format;
 use sdk::prelude::*;
-use service_support_common::inner::{as_own, call};
+use service_support_common::inner::as_own;
 use service_support_query::sort_key::{Direction, SortKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,13 +26,10 @@ pub struct Merged {
     pub hits: BTreeMap<Bytes, Hit>,
     /// The key of the first match that does not fit on the page.
     pub beyond: Option<Bytes>,
-    pub totals: AggregateResponse,
+    pub totals: Numbers,
     pub groups: Groups,
     pub plan: ExplainResponse,
     pub warnings: Vec<String>,
-    /// The rules of the database for totals, as in [`CheckedStep`].
-    pub null_totals: bool,
-    pub nulls_last: bool,
     pub steps: usize,
     /// The examined rows that count towards the table's `scan_rows`.
     charged: i64,
@@ -46,11 +41,7 @@ pub struct Merged {
 pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
     // Ask for one extra match, which shows whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
-    let head = if Kind::of(&first.part) == Kind::Database && cx.is_active(Format::V6) {
-        call(cx, CheckedStepRequest { step: first.clone(), bindings: bindings.clone() }).await?
-    } else {
-        CheckedStep::default().stepped(steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0))
-    };
+    let head = steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0);
     run_after(cx, first, head, bindings, limit).await
 }
 
@@ -71,16 +62,15 @@ pub fn whole_page(step: &Stepped, limit: usize) -> Option<usize> {
 pub async fn run_after(
     cx: &Cx,
     first: StepRequest,
-    result: CheckedStep,
+    mut head: Stepped,
     bindings: &Bindings,
     limit: i32,
 ) -> Result<Merged> {
-    let CheckedStep { stepped: head, warnings, null_totals, nulls_last } = result;
+    let warnings = std::mem::take(&mut head.warnings);
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
-    let (mut merged, budget) =
-        (Merged { plan, warnings, null_totals, nulls_last, ..Default::default() }, head.scan_rows);
+    let (mut merged, budget) = (Merged { plan, warnings, ..Default::default() }, head.scan_rows);
     sdk::trace::note_rows(head.plan.examined.unsigned_abs());
     waiting.extend(merged.take(first, head, limit)?);
     while merged.charged <= budget {
@@ -125,21 +115,12 @@ pub fn here(
 /// forwarded to it, this waits until it has.
 async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result<Vec<Stepped>> {
     let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), bindings: bindings.clone() };
-    // Nodes of the previous release do not know `BoundStepRequest`, so it is only sent if there are bindings.
-    let is_unbound = *bindings == Bindings::default();
-    let answers = match is_unbound {
-        true => cx.call_all(requests).await,
-        false => cx.call_all(&requests.iter().map(bound).collect::<Vec<_>>()).await,
-    };
+    let answers = cx.call_all(&requests.iter().map(bound).collect::<Vec<_>>()).await;
     let mut steps = vec![];
     for (answer, request) in answers.into_iter().zip(requests) {
         let mut answer = answer.map_err(as_own)?;
         while answer.behind {
-            let next = match is_unbound {
-                true => cx.follow(request.clone(), &answer).await,
-                false => cx.follow(bound(request), &answer).await,
-            };
-            answer = next.map_err(as_own)?;
+            answer = cx.follow(bound(request), &answer).await.map_err(as_own)?;
         }
         if split_id(request.way).1 == Extra::Missing && request.resume.0.is_empty() {
             // This call starts the index's background scan, which may move entries out of "missing" and so must not

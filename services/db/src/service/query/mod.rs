@@ -7,6 +7,7 @@
 //! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
 //! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
 
+pub mod asked;
 pub mod budget;
 pub mod cache;
 pub mod dependencies;
@@ -17,15 +18,16 @@ pub mod lookup;
 pub mod merge;
 mod narrow;
 pub mod nearest;
-mod nulls;
 pub mod order;
 pub mod page;
+pub mod parameters;
 pub mod plan;
 mod ranges;
 pub mod related;
 pub mod relations;
 pub(crate) mod released_text;
 pub mod rule;
+pub mod standalone;
 pub mod step;
 pub mod terms;
 pub mod unparsed;
@@ -44,7 +46,6 @@ use service_support_query::sort_key::{SortKey, compare_numbers};
 use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, is_scalar, sign, stop, word};
 use std::sync::Arc;
 use terms::Term;
-use wire::error::reasons::UPGRADE_PENDING;
 use wire::exact;
 
 /// The maximum number of values in a list that is passed as a parameter.
@@ -88,44 +89,22 @@ pub enum Test {
     Related(Arc<Related>),
 }
 
-/// Parses the condition of a request. An `id` takes precedence over the `query`.
-pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
-    match (id, query.trim()) {
-        ("", "") => Ok(ALWAYS),
-        ("", _) => syntax::parse_with_any(query, params, Mixing::AndFirst, comparison, Some(field::parse_path)),
-        _ => Ok(is("id", Test::In(vec![id.into()]))),
+/// Parses a query of a standalone table. An empty one matches every record.
+pub fn parse(query: &str, params: &Params) -> Result<Query> {
+    if query.trim().is_empty() {
+        return Ok(ALWAYS);
     }
+    syntax::parse_with_any(query, params, Mixing::AndFirst, comparison, Some(field::parse_path))
 }
 
-/// Parses a rule, or the query of an end user. `$user` is the id `user`, whatever `params` has under that name, and it
-/// may stand in place of a field. `true` and `false` are conditions.
-pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
-    parse_unsimplified(user, query, params).map(simplify)
-}
-
-/// Like [`parse_as`], but keeps the subexpressions that cannot affect this user. [`simplify`] the result before
-/// evaluating it.
-pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
-    syntax::parse_with_any(query, &with_user(params, user), Mixing::AndFirst, user_comparison, Some(field::parse_path))
+fn has_id(id: &str) -> Query {
+    is("id", Test::In(vec![id.into()]))
 }
 
 fn with_user(params: &Params, user: &str) -> Params {
     let mut params = params.clone();
     params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
     params
-}
-
-/// Returns the error for something that needs a format which is not active yet.
-pub fn pending(what: &str, format: u8) -> sdk::Error {
-    UPGRADE_PENDING.refuse(format!("{what} needs format {format}, which becomes active once every node is upgraded"))
-}
-
-/// Refuses a query that uses an addition of format 5 unless that format is active, because older nodes cannot parse it.
-pub fn check_supported(query: &Query, has_format_5: bool) -> Result<()> {
-    if !has_format_5 && query.contains(&|part| matches!(part, Expr::Is(is) if field::lower_path(&is.field).is_some())) {
-        return Err(pending("lower()", 5));
-    }
-    query.check_supported(has_format_5)
 }
 
 fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
@@ -154,11 +133,6 @@ fn about_user(test: &Query, value: &Value) -> Query {
 /// A condition that is unknown for every record, once it is simplified.
 fn unknown() -> Query {
     is("id", Test::In(vec![NOBODY.into()]))
-}
-
-/// Returns whether a rule that was parsed without a user has the test `contains $user`.
-pub fn has_contains_user(rule: &Query) -> bool {
-    rule.contains(&|part| matches!(part, Expr::Is(Comparison { test: Test::Contains(value), .. }) if value == NOBODY))
 }
 
 fn depends_on_nobody(query: &Query) -> bool {

@@ -1,13 +1,13 @@
 //! Sort orders: up to four keys, as in `status, due desc`.
 //!
 //! Ties are sorted by id, in the direction of the last key. Steps receive an order whose last key ascends, together
-//! with a direction for the whole order. An order with one key is therefore encoded as in earlier releases, which
-//! allowed only one key.
+//! with a direction for the whole order.
 //!
 //! Unlike the key of an index, that of an order can be `count(path)`, and can end in `nulls first` or `nulls last`.
 //! The canonical form of such an ending is `low(key)` or `high(key)`, after where its nulls belong.
 
 use crate::api::BAD_ORDER;
+use crate::api::inner::StepRequest;
 use crate::service::record::field;
 use crate::service::record::keys::{self, KEYS_MAX, Key};
 use sdk::Result;
@@ -17,7 +17,12 @@ use std::borrow::Cow;
 
 /// Converts the `order_by` and `order` of a request to the canonical form, in which the last key ascends.
 pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
-    let mut is_descending = Direction::named(order)? == Direction::Descending;
+    let direction = Direction::named(order)?;
+    if is_reversed(order_by, direction) {
+        let why = "order: desc reverses what orderBy states. Write each direction in orderBy, and leave out order";
+        return Err(BAD_ORDER.because(why));
+    }
+    let mut is_descending = direction == Direction::Descending;
     let mut canonical = order_by.to_string();
     if !order_by.is_empty() && !field::is_plain_name(order_by) {
         let invalid = |why: &str| BAD_ORDER.because(format!("invalid ordering: {order_by}{why}"));
@@ -55,7 +60,7 @@ pub fn argument<'a>(field: &'a str, name: &str) -> Option<&'a str> {
 }
 
 /// Whether a request's `order` reverses a direction, or a place for nulls, that its `order_by` states.
-pub fn is_reversed(order_by: &str, direction: Direction) -> bool {
+fn is_reversed(order_by: &str, direction: Direction) -> bool {
     let has_ending = |written: &str| {
         let ends_in = |end: &str| keys::without(written.trim(), end).is_some();
         ends_in(" asc") || ends_in(" desc") || parse_key(written).is_some_and(|key| source(&key) != key.field)
@@ -68,13 +73,13 @@ fn last(key: &Key, direction: Direction) -> &'static str {
     if key.direction() == direction { "high" } else { "low" }
 }
 
-/// Adds `nulls last` to each key of a canonical order that does not place its nulls.
-pub fn with_nulls_last(order_by: &str, direction: Direction) -> String {
-    let mut list = keys::of(order_by);
+/// Adds `nulls last` to each key of a step's order that does not place its nulls.
+pub fn with_nulls_last(step: StepRequest) -> Result<StepRequest> {
+    let (mut list, direction) = (keys::of(&step.order_by), Direction::named(&step.order)?);
     for key in list.iter_mut().filter(|key| source(key) == key.field) {
         key.field = format!("{}({})", last(key, direction), key.field);
     }
-    keys::text(&list)
+    Ok(StepRequest { order_by: keys::text(&list), ..step })
 }
 
 /// If there are keys and all have `nulls last`, returns them without it.
@@ -90,10 +95,6 @@ pub fn source(key: &Key) -> &str {
 
 pub fn is_count(key: &Key) -> bool {
     argument(source(key), "count").is_some()
-}
-
-pub fn needs_format_6(key: &Key) -> bool {
-    source(key) != key.field || is_count(key) || field::function(&key.field) == Some(field::Function::Unaccent)
 }
 
 /// Returns the position of a record in an order that has at least one key. `value` reads a key's [`source`].

@@ -4,11 +4,10 @@
 //! are no statistics. To choose among several plans, the planner counts each plan's index entries up to a limit.
 //!
 //! A query runs in steps, and passes the id of its plan from each step to the next, which may run on another node.
-//! Plans that earlier releases do not know are therefore chosen only once format 5 is active.
 
 use super::ranges::{Ranges, Reach, Run};
 use super::related::Related;
-use super::{Comparison, Query, Test, nulls, values};
+use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
 use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
@@ -18,7 +17,7 @@ use crate::service::record::stored::place;
 use crate::service::record::text::{Term, Wanted};
 use crate::service::record::upgrades::Upgrade;
 use crate::service::table::part::Part;
-use sdk::{Format, Read, Result};
+use sdk::{Read, Result};
 use service_support_query::sort_key::{SortKey, Span};
 use service_support_query::syntax::Expr;
 use std::cell::OnceCell;
@@ -136,15 +135,6 @@ impl Plan {
 
 /// Returns the plans that may be the cheapest, with the most likely one first. There is at least one.
 pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
-    let finds_nulls = nulls::use_indexes(rows, 0);
-    let mut plans = promising(rows, part, &Goal { query: &nulls::planned(goal.query, finds_nulls), ..*goal })?;
-    if finds_nulls {
-        plans.iter_mut().for_each(|plan| plan.id |= nulls::PLAN_MARK);
-    }
-    Ok(plans)
-}
-
-fn promising(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
     // A query for one id has up to two keys, because an id may look like a number. No other plan can be much better, so
     // the others are not considered.
     let ids = values::of_field(goal.query, "id").map(|_| FieldIndex::of_ids());
@@ -153,7 +143,6 @@ fn promising(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
         return Ok(vec![Plan { only_entry: ranges.only_value().map(entry_of_id_key), ..sequential(&ranges, goal) }]);
     }
     let mut plans = all(rows, part, goal, 0)?;
-    plans.retain(|plan| plan.term.is_some() || plan.id < MERGE || rows.is_active(Format::V5));
     let is_ordered = |plan: &Plan| goal.order.is_some() && plan.is_ordered();
     plans.sort_by_key(|plan| (plan.reach, !is_ordered(plan)));
     let is_as_good = |a: &Plan, b: &Plan| a.limited.is_superset(&b.limited) && is_ordered(a) >= is_ordered(b);
@@ -169,9 +158,7 @@ fn promising(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
 
 /// Returns the plan with which a query has already started.
 pub fn resumed(rows: &impl Read, part: &Part, goal: &Goal, id: i64) -> Result<Plan> {
-    let query = nulls::planned(goal.query, nulls::use_indexes(rows, id));
-    let goal = &Goal { query: &query, ..*goal };
-    let plan = match split_id(id & !nulls::PLAN_MARK) {
+    let plan = match split_id(id) {
         (own, Extra::Nothing) => {
             all(rows, part, goal, own)?.into_iter().find(|plan| plan.id == own).map(|plan| Plan { id, ..plan })
         }

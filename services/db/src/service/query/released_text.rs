@@ -1,4 +1,4 @@
-//! The only code of this crate that reads an error's text, because the released parser of queries returns nothing else.
+//! The only code of this crate that reads an error's text, because the parser of queries returns nothing else.
 
 use sdk::Error;
 

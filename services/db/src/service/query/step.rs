@@ -3,14 +3,14 @@
 
 use super::budget::Budget;
 use super::groups::{Groups, Texts, add};
+use super::narrow;
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
 use super::related::Derived;
 use super::relations::{Relations, STEP_BUDGET};
 use super::unparsed::{self, Equalities};
 use super::values::{self, Values};
 use super::walk::{self, Found};
-use super::{narrow, nulls};
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
 use crate::service::index::postings;
 use crate::service::query::{self, ALWAYS, NEVER, Query, order};
 use crate::service::record::document::Document;
@@ -111,7 +111,7 @@ pub fn measured(
     let order = if search.is_some() { vec![] } else { keys::of(&req.order_by) };
     let (relations, direction) = (Relations::new(rows, budget), Direction::named(&req.order)?);
     let references = narrow::references(query);
-    let nulls_last = order::without_nulls_last(&order, direction).filter(|_| nulls::use_indexes(rows, req.way));
+    let nulls_last = order::without_nulls_last(&order, direction);
     let query = Cow::Borrowed(query);
     let mut task = Task { req, query, references, derived, relations, search, order, nulls_last, direction };
     let mut left = budget;
@@ -376,14 +376,14 @@ impl<'a> Step<'a> {
 
     fn total(&mut self, document: &Document) -> Result<()> {
         let StepRequest { total_of, fields: group_by, .. } = self.task.req;
-        let mut own = AggregateResponse { count: i32::from(total_of.is_empty()), ..Default::default() };
+        let mut own = Numbers { count: i32::from(total_of.is_empty()), ..Default::default() };
         let values = match self.task.derived.get(total_of) {
             Some(of) => self.task.relations.values(of, document.object())?.into_iter().map(Cow::Owned).collect(),
             None if total_of.is_empty() => vec![],
             None => document.values(total_of),
         };
         for n in values.iter().filter_map(|value| exact::as_f64(value)) {
-            add(&mut own, &AggregateResponse { count: 1, sum: n, avg: n, min: n, max: n });
+            add(&mut own, &Numbers { count: 1, sum: n, avg: n, min: n, max: n });
         }
         let mut texts = Texts::default();
         values.iter().filter_map(|value| value.as_str()).for_each(|text| texts.add(text));

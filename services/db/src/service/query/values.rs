@@ -1,7 +1,7 @@
 //! Works out which values a field can have in a record that matches a query. The planner turns them into ranges of an
 //! index.
 
-use super::{Comparison, Query, Test, nulls};
+use super::{Comparison, Query, Test};
 use crate::service::index::definition::any_string;
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
@@ -36,7 +36,7 @@ pub fn of_field(query: &Query, field: &str) -> Option<Values> {
             }
             Test::Contains(_) | Test::Lookup(..) | Test::Terms(..) | Test::Related(_) => None,
         },
-        Expr::Not(_) if nulls::tested_field(query) == Some(field) => {
+        Expr::Not(_) if tested_for_null(query) == Some(field) => {
             Some(Values::Points([Some(&Value::Null), None].map(SortKey::of).into()))
         }
         Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => None,
@@ -158,5 +158,14 @@ impl Values {
             (Values::Points(these), Values::Points(those)) => Values::Points(&these | &those),
             (these, those) => Values::Ranges(joined([these.spans(), those.spans()].concat())),
         }
+    }
+}
+
+/// If a condition is `field == null`, returns the field.
+fn tested_for_null(condition: &Query) -> Option<&str> {
+    let Expr::Not(inner) = condition else { return None };
+    match &**inner {
+        Expr::Is(Comparison { field, test: Test::Exists, .. }) => Some(field),
+        _ => None,
     }
 }

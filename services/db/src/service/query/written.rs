@@ -1,9 +1,7 @@
-//! What the text of a query or rule shows and its parsed form does not: its parameters, and its newest syntax.
+//! What the text of a query shows and its parsed form does not: the parameters that it uses.
 
-use super::{pending, string};
-use crate::service::record::field::{self, Function};
-use crate::service::record::keys;
-use sdk::{Format, Result};
+use super::string;
+use crate::service::record::field;
 use service_support_query::syntax::{Parsed, USER_EMAIL, operator, sign, word};
 use std::collections::BTreeSet;
 
@@ -12,8 +10,6 @@ pub struct Uses<'a> {
     pub parameters: BTreeSet<&'a str>,
     /// The parameters that occur anywhere but after `is` or `is not`.
     pub need_values: BTreeSet<&'a str>,
-    /// An operator or function that format 7 added.
-    newest: Option<String>,
 }
 
 /// What the next token can be. Quotes enclose a name in a condition's subject, and a string elsewhere.
@@ -50,12 +46,9 @@ impl<'a> Uses<'a> {
             self.parameters.insert(name);
             self.need_values.extend((next != Next::ValueOrNull).then_some(name));
             *input = rest;
-        } else if next == Next::Subject || string(input)?.is_none() {
-            match field::parse(input) {
-                Ok(field) => self.newest = self.newest.take().or_else(|| new_function(&field)),
-                // This is a closing parenthesis, or a part of a number or a duration.
-                Err(_) => *input = &text[length(text).max(first.len_utf8())..],
-            }
+        } else if (next == Next::Subject || string(input)?.is_none()) && field::parse(input).is_err() {
+            // This is a closing parenthesis, or a part of a number or a duration.
+            *input = &text[length(text).max(first.len_utf8())..];
         }
         Ok(Some(if next == Next::Item { next } else { Next::Keyword }))
     }
@@ -81,44 +74,9 @@ impl<'a> Uses<'a> {
             return Ok(Some(Next::Subject));
         }
         if word(input, "is")? {
-            self.newest = Some("the operator `is`".into());
             return word(input, "not").map(|_| Some(Next::ValueOrNull));
         }
-        if word(input, "not")? {
-            self.newest = Some("the operator `not in`".into());
-        }
+        word(input, "not")?;
         Ok((word(input, "in")? || word(input, "contains")? || word(input, "startswith")?).then_some(Next::Value))
     }
-}
-
-fn new_function(field: &str) -> Option<String> {
-    let is_new = |function: &Function| !matches!(function, Function::Instant | Function::Lower);
-    field::function(field).filter(is_new).map(|function| function.of(""))
-}
-
-/// Refuses a valid query or rule if some node of the cluster could not parse it.
-pub fn check_query(text: &str, is_active: impl Fn(Format) -> bool) -> Result<()> {
-    check(is_active, || Uses::of(text).newest)
-}
-
-/// Like [`check_query`], for the name of an index.
-pub fn check_index(name: &str, is_active: impl Fn(Format) -> bool) -> Result<()> {
-    check(is_active, || keys::of(name).iter().find_map(|key| new_function(&key.field)))
-}
-
-/// Like [`check_query`], for a canonical order. Orders have had `unaccent()` since format 6.
-pub fn check_order(order_by: &str, is_active: impl Fn(Format) -> bool) -> Result<()> {
-    check(is_active, || {
-        let keys = keys::of(order_by);
-        let fields = keys.iter().map(super::order::source);
-        fields.filter(|field| field::function(field) != Some(Function::Unaccent)).find_map(new_function)
-    })
-}
-
-fn check(is_active: impl Fn(Format) -> bool, newest: impl FnOnce() -> Option<String>) -> Result<()> {
-    // Gate: the operators and functions that queries have gained.
-    if is_active(Format::V7) {
-        return Ok(());
-    }
-    newest().map_or(Ok(()), |what| Err(pending(&what, 7)))
 }

@@ -4,7 +4,7 @@
 //! backticks or double quotes. A field can also be a [`Function`] of a path, such as `lower(email)`.
 //!
 //! Fields are passed around and stored as *canonical* text, in which exactly the names that need it are in backticks.
-//! Two spellings of one field therefore find the same index, and the plain paths of earlier releases are unchanged.
+//! Two spellings of one field therefore find the same index.
 
 use crate::api::BAD_PATH;
 use sdk::Result;
@@ -228,11 +228,6 @@ fn with_strings(value: &Value, convert: fn(&str) -> String) -> Value {
 /// Whether a canonical field has several names. Only such a field can pass through an array.
 pub fn is_nested(field: &str) -> bool {
     !is_search(field) && split_first(path_of(field)).1.is_some()
-}
-
-/// Whether a node that only knows format 3 would read a canonical field differently.
-pub fn needs_format_4(field: &str) -> bool {
-    field.contains(['`', '('])
 }
 
 /// Converts an RFC 3339 time, or a `YYYY-MM-DD` date at midnight UTC, to a string that sorts chronologically.

@@ -91,9 +91,3 @@ pub fn end_ascending(keys: &mut [Key]) -> bool {
 pub fn is_compound(keys: &[Key]) -> bool {
     keys.len() > 1 || keys.iter().any(|key| key.has_items)
 }
-
-/// Whether a node that only knows format 4 would misread a canonical list.
-pub fn needs_format_5(text: &str) -> bool {
-    let keys = of(text);
-    is_compound(&keys) || keys.iter().any(|key| field::lower_path(&key.field).is_some())
-}

@@ -6,7 +6,7 @@
 use sdk::prelude::*;
 use service_event::fields::FieldChange;
 
-/// The recent and the unfinished upgrades of a database's table, oldest first. Written since format 6.
+/// The recent and the unfinished upgrades of a database's table, oldest first.
 pub static UPGRADES: Row<Vec<Upgrade>> = Row::new("upgrades").large();
 
 #[derive(Serialize, Deserialize)]

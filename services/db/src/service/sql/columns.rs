@@ -1,9 +1,7 @@
 //! Finds the tables that a query may read, and the fields that their definitions declare.
 
-use super::released_columns;
 use crate::api::*;
 use crate::service::database::declared::Declared;
-use crate::service::database::policy::Policy;
 use crate::service::index::definition;
 use crate::service::record::field;
 use sdk::{Cx, Result};
@@ -12,7 +10,6 @@ use service_support_common::inner::call;
 use service_support_query::field_types::{self, Kind, TableTypes};
 use service_support_sql::{ColumnKind, Comparisons, FieldType, Table};
 use std::collections::BTreeSet;
-use wire::Edition;
 
 /// Returns the tables of a database, or the standalone tables if its name is empty.
 pub async fn tables(cx: &Cx, database: &str) -> Result<(Vec<Table>, Comparisons)> {
@@ -22,8 +19,6 @@ pub async fn tables(cx: &Cx, database: &str) -> Result<(Vec<Table>, Comparisons)
         return Ok((names.into_iter().map(|name| Table { name, fields: vec![] }).collect(), comparisons));
     }
     let described = call(cx, DescribeDatabaseRequest::default().database(database.into())).await?;
-    let policy = Policy::of(Edition::given(described.edition)?.unwrap_or_default());
-    comparisons.as_instants = policy.typed_values;
     let mut compiled = field_types::compile(&described.tables.0);
     let mut tables = vec![];
     for state in described.states {
@@ -31,12 +26,9 @@ pub async fn tables(cx: &Cx, database: &str) -> Result<(Vec<Table>, Comparisons)
         let types = compiled.remove(&state.name).unwrap_or_default();
         let declared = Declared::parse("", written).unwrap_or_default();
         let others = other_names(written, &declared, &state);
-        let fields = match policy.typed_values {
-            true => fields(&types, others),
-            false => released_columns::fields(written, &declared, others),
-        };
+        let fields = fields(&types, others);
         for name in fields.iter().map(|(name, _)| name.as_str()).chain(["id"]) {
-            if let Some(kind) = types.get(name).and_then(|field| column_kind(field, policy)) {
+            if let Some(kind) = types.get(name).and_then(column_kind) {
                 comparisons.columns.insert((state.name.clone(), name.into()), kind);
             }
         }
@@ -73,10 +65,7 @@ fn fields(types: &TableTypes, others: Vec<String>) -> Vec<(String, FieldType)> {
     names.filter(|name| seen.insert(name.clone())).map(typed).collect()
 }
 
-fn column_kind(field: &field_types::FieldType, policy: Policy) -> Option<ColumnKind> {
-    if !policy.typed_values {
-        return field.is_stamped.then_some(ColumnKind::Stamp);
-    }
+fn column_kind(field: &field_types::FieldType) -> Option<ColumnKind> {
     match field.kind() {
         Kind::Time => Some(ColumnKind::Time),
         Kind::Date => Some(ColumnKind::Date),

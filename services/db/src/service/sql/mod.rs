@@ -3,7 +3,6 @@
 mod columns;
 mod copy;
 mod memory;
-mod released_columns;
 
 use crate::api::{inner::*, *};
 use memory::{Extent, QueryMemory};

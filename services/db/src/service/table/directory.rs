@@ -1,14 +1,13 @@
 //! The directory: it maps the names of an account's tables to their ids. A table keeps its id when it is renamed.
 
 use crate::api::{inner::*, *};
-use sdk::Format;
 use sdk::prelude::*;
 
 const TABLES_MAX: usize = 1000;
 
 /// The id of each table, by name.
 pub static NAMES: Table<String, String> = Table::new("names");
-/// Exists if every table's head has been sent its name, from which a lost directory is rebuilt. Written since format 6.
+/// Exists if every table's head has been sent its name, from which a lost directory is rebuilt.
 pub static LABELLED: Row<()> = Row::new("labelled");
 
 /// Validates and normalises a table name, so that `My-Table` and `my_table` name the same table.
@@ -31,9 +30,7 @@ pub fn entries(rows: &impl Read) -> Result<Vec<(String, String)>> {
 pub fn insert(tx: &mut Tx, name: String, table: String) -> Result<()> {
     label_once(tx)?;
     tx.put_at(&NAMES, &name, &table)?;
-    if tx.is_active(Format::V6) {
-        tx.send(LabelRequest { table, name })?.or_parked();
-    }
+    tx.send(LabelRequest { table, name })?.or_parked();
     Ok(())
 }
 
@@ -54,7 +51,7 @@ pub fn label_all(tx: &mut Tx) -> Result<()> {
 
 /// Sends their names to the tables from before format 6.
 fn label_once(tx: &mut Tx) -> Result<()> {
-    if tx.is_active(Format::V6) && tx.get(&LABELLED)?.is_none() {
+    if tx.get(&LABELLED)?.is_none() {
         tx.put(&LABELLED, &())?;
         label_all(tx)?;
     }

@@ -2,7 +2,7 @@
 
 use super::jump::{self, JUMP};
 use super::part::{DROPPED, PART, Part};
-use super::rules::{RULE_CHANGE, RULES};
+use super::rules::RULES;
 use crate::api::{inner::*, *};
 use crate::service::index::{self, FieldIndex, State};
 use sdk::prelude::*;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub static HEAD: Row<Head> = Row::new("head");
-/// Exists if the head and another part disagree because one of them has lost writes. Written since format 6.
+/// Exists if the head and another part disagree because one of them has lost writes.
 pub static DAMAGED: Row<()> = Row::new("damaged");
 /// A summary of each record that is stored in another part of the table, by id.
 pub static STUBS: Table<SortKey, Stub> = Table::new("stubs").large();
@@ -247,19 +247,6 @@ pub fn inspect(view: &View, _: InspectRequest) -> Result<Inspected> {
     let state = TableState::load(view)?;
     let search = state.own.search_index().map(|index| index.field.clone()).unwrap_or_default();
     Ok(Inspected { version: state.head.version, rules: view.get_or_default(&RULES)?.rules, search })
-}
-
-pub fn changes(view: &View, req: ChangesRequest) -> Result<Changes> {
-    let (last, mut after) = (TableState::load(view)?.head.version, req.after);
-    loop {
-        let logged = logged(view, last, after)?;
-        after = logged.last().map_or(after, |change| change.version);
-        let of_records = logged.into_iter().filter(|change| change.op != RULE_CHANGE);
-        let changes: Vec<_> = of_records.map(|Logged { version, op, id }| Change { version, op, id }).collect();
-        if !changes.is_empty() || after == last {
-            return Ok(Changes { changes });
-        }
-    }
 }
 
 /// Returns the first entries of the change log after a version. `last` is the table's version.

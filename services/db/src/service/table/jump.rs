@@ -5,7 +5,6 @@
 //! cannot resume from a skipped version. It can resume from a version that the restore kept, and then continues across
 //! the jump.
 
-use sdk::Format;
 use sdk::prelude::*;
 
 pub static JUMP: Row<Jump> = Row::new("jump");
@@ -29,11 +28,8 @@ pub fn past_lost_versions(tx: &mut Tx, last: i64, ring: i64) -> Result<i64> {
         return Ok(last);
     }
     let to = history + (last - history).rem_euclid(ring);
-    // Before format 5 the jump is not stored, so every watcher has to start again.
-    if tx.is_active(Format::V5) {
-        let since = tx.get(&JUMP)?.map_or(0, |before| before.to + 1);
-        tx.put(&JUMP, &Jump { since, from: last, to })?;
-    }
+    let since = tx.get(&JUMP)?.map_or(0, |before| before.to + 1);
+    tx.put(&JUMP, &Jump { since, from: last, to })?;
     Ok(to)
 }
 

@@ -2,7 +2,7 @@
 
 use crate::api::inner::{FindRequest, OpenRequest, PinRequest, normalized};
 use crate::api::{BAD_TABLE, NO_TABLE};
-use sdk::{Cx, Format, Result};
+use sdk::{Cx, Result};
 use service_support_common::inner::call;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,10 +38,9 @@ pub struct Target {
 }
 
 impl Target {
-    /// Until format 5 is active every table counts as standalone, and the directory refuses a name with a slash.
-    pub fn resolve(cx: &Cx, name: String) -> Result<Target> {
+    pub fn resolve(name: String) -> Result<Target> {
         sdk::trace::note_table(if name.is_empty() { "default" } else { &name });
-        match name.split_once('/').filter(|_| cx.is_active(Format::V5)) {
+        match name.split_once('/') {
             Some((database, table)) if is_name(database) && is_name(table) => {
                 Ok(Target { kind: Kind::Database, name: normalized(&name) })
             }

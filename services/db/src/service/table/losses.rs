@@ -9,7 +9,7 @@ use super::part::{DROPPED, PART};
 use crate::api::inner::*;
 use sdk::prelude::*;
 
-/// The head's copy of the table's name. It exists since format 6.
+/// The head's copy of the table's name.
 pub static NAME: Row<String> = Row::new("name");
 
 const NAME_BYTES_MAX: usize = 64;

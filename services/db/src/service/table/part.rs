@@ -47,7 +47,6 @@ impl Part {
     fn receiving(tx: &mut Tx, mark: i64) -> Result<Part> {
         let part = Part::load(tx)?;
         if mark != part.mark + 1
-            && tx.is_active(sdk::Format::V6)
             && let Some(announcement) = part.announcement(tx.key())
         {
             tx.send(announcement.has_gap(true))?.or_parked();

@@ -1,17 +1,17 @@
-//! The stored form of a table's rules. [`access`](crate::service::access) evaluates them.
+//! The copy of its rules that a database keeps in each table's section.
 
 use crate::api::Rules;
 use sdk::prelude::*;
 
 pub static RULES: Row<StoredRules> = Row::new("rules");
 
-/// The change log entry that marks a new read rule. It uses up a version, so that a watcher's position shows which rule
-/// applied to its earlier reads. It is never sent to watchers.
+/// The stored change log of a standalone table can have this entry, which marked a new read rule. It has used up a
+/// version, and is never sent to watchers.
 pub const RULE_CHANGE: &str = "rules";
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct StoredRules {
     pub rules: Rules,
-    /// The version from which the read rule applies.
+    /// This is not used. It keeps its position in stored rows.
     pub read_since: i64,
 }

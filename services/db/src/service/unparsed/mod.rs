@@ -1,7 +1,7 @@
 //! The requests and replies that carry records, in a form that keeps each record as its JSON text.
 //!
-//! The binary encoding of a [`JsonObject`] is its text, so these types have the same bytes as those of the API. Callers,
-//! other releases and payload hashes cannot tell them apart. The service registers its functions with these types, and
+//! The binary encoding of a [`JsonObject`] is its text, so these types have the same bytes as those of the API. Callers
+//! and payload hashes cannot tell them apart. The service registers its functions with these types, and
 //! parses a record only when it needs its values, one record at a time.
 
 pub mod bodies;
@@ -72,11 +72,9 @@ impl<Declared: JsonSchema, Body> JsonSchema for Unparsed<Declared, Body> {
     }
 }
 
-pub type Page = Unparsed<ReadResponse, (Vec<String>, Vec<i64>, String)>;
-pub type PageV3 = Unparsed<ReadV3Response, bodies::Page>;
+pub type Page = Unparsed<ReadResponse, bodies::Page>;
 pub type OneRecord = Unparsed<GetResponse, bodies::OneRecord>;
 pub type SearchPage = Unparsed<SearchResponse, bodies::SearchPage>;
-pub type SearchPageV2 = Unparsed<SearchV2Response, bodies::SearchPageV2>;
 
 /// Declares requests of the same endpoints as their declared types. `request` and `reply` are their [`TextCodec`].
 macro_rules! same_endpoints {
@@ -100,8 +98,6 @@ macro_rules! same_endpoints {
             const SETTLES: bool = <$declared>::SETTLES;
             const SHARED: bool = <$declared>::SHARED;
             const BODY_BYTES_MAX: usize = <$declared>::BODY_BYTES_MAX;
-            const EXTENDS: Option<&'static str> = <$declared>::EXTENDS;
-            const REPLACES: bool = <$declared>::REPLACES;
             const SINCE: Format = <$declared>::SINCE;
             const TABLE_PROPERTIES: &'static [Property] = <$declared>::TABLE_PROPERTIES;
             const PROPERTIES: &'static [Property] = <$declared>::PROPERTIES;
@@ -118,19 +114,14 @@ macro_rules! same_endpoints {
 
 same_endpoints! {
     Get(GetRequest, GetRequest) -> OneRecord { reply: replies::one_record };
-    ReadV1(ReadRequest, ReadRequest) -> Page { reply: replies::page };
-    ReadV2(ReadV2Request, ReadV2Request) -> Page { reply: replies::page };
-    ReadV3(ReadV3Request, ReadV3Request) -> PageV3 { request: requests::read, reply: replies::page_v3 };
-    WatchPage(WatchPageRequest, WatchPageRequest) -> PageV3 { reply: replies::page_v3 };
+    Read(ReadRequest, ReadRequest) -> Page { request: requests::read, reply: replies::page };
+    WatchPage(WatchPageRequest, WatchPageRequest) -> Page { reply: replies::page };
     Search(SearchRequest, SearchRequest) -> SearchPage { reply: replies::search_page };
-    SearchV2(SearchV2Request, SearchV2Request) -> SearchPageV2 { reply: replies::search_page_v2 };
     Create(CreateRequest, bodies::Create) -> CreateResponse { request: requests::create, reply: replies::created };
     Update(UpdateRequest, bodies::Update) -> UpdateResponse { request: requests::update };
     Batch(BatchRequest, bodies::Batch) -> BatchResponse { request: requests::batch };
     Transact(TransactRequest, bodies::Transact) -> TransactResponse { request: requests::transact }
         key |req| database_key(&req.database);
-    FinishRead(FinishReadRequest, FinishReadRequest) -> PageV3 {};
-    Apply(ApplyRequest, bodies::Apply) -> TransactV2Response {} key |req| database_key(&req.transaction.database);
-    Commit(CommitRequest, bodies::Batch) -> BatchResponse {} key |req| req.table.clone();
-    UserCommit(UserCommitRequest, bodies::UserCommit) -> UserCommitted {} key |req| req.table.clone();
+    FinishRead(FinishReadRequest, FinishReadRequest) -> Page {};
+    Apply(ApplyRequest, bodies::Apply) -> TransactResponse {} key |req| database_key(&req.transaction.database);
 }

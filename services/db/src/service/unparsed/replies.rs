@@ -1,6 +1,6 @@
 //! Writes binary replies as the JSON that callers receive, and copies their records instead of parsing them.
 
-use super::bodies::{OneRecord, SearchPage, SearchPageV2};
+use super::bodies::{OneRecord, SearchPage};
 use crate::api::CreateResponse;
 use serde::{Deserialize, Serialize};
 use wire::codec::{decode, decode_borrowed};
@@ -17,11 +17,6 @@ enum PageUpTo<'a> {
 }
 
 pub fn page(reply: &[u8]) -> Option<String> {
-    let (records, versions, cursor): (Vec<&[u8]>, Vec<i64>, &str) = decode_borrowed(reply).ok()?;
-    Printer::page(records, &versions)?.field("cursor", &cursor)?.end()
-}
-
-pub fn page_v3(reply: &[u8]) -> Option<String> {
     let (records, versions, cursor, warnings) = match decode_borrowed(reply).ok()? {
         PageUpTo::Nothing => (vec![], vec![], "", vec![]),
         PageUpTo::Records(records) => (records, vec![], "", vec![]),
@@ -39,19 +34,13 @@ pub fn one_record(reply: &[u8]) -> Option<String> {
 }
 
 pub fn search_page(reply: &[u8]) -> Option<String> {
-    let SearchPage { records, versions, total, cursor, warnings } = decode(reply).ok()?;
-    let printer = Printer::page(records, &versions)?.field("total", &total)?;
-    printer.field("cursor", &cursor)?.field("warnings", &warnings)?.end()
-}
-
-pub fn search_page_v2(reply: &[u8]) -> Option<String> {
-    let SearchPageV2 { records, versions, total, cursor, warnings, scores, waiting } = decode(reply).ok()?;
+    let SearchPage { records, versions, total, cursor, warnings, scores, waiting } = decode(reply).ok()?;
     let printer = Printer::page(records, &versions)?.field("total", &total)?.field("cursor", &cursor)?;
     printer.field("warnings", &warnings)?.field("scores", &scores)?.field("waiting", &waiting)?.end()
 }
 
 pub fn created(reply: &[u8]) -> Option<String> {
-    let CreateResponse { id, version } = decode(reply).ok()?;
+    let CreateResponse { id, version, record: None } = decode(reply).ok()? else { return None };
     Printer(Vec::with_capacity(96)).field("id", &id)?.field("version", &version.to_string())?.end()
 }
 

@@ -3,8 +3,8 @@
 //! Only the plain form of a request is understood here. One with a `null`, another spelling, an unknown field or any
 //! mistake gives `None`, and is left to the general conversion, which also words every error.
 
-use super::bodies::{Batch, Create, ObjectText, TableWrite, Transact, Update, Write};
-use crate::api::{Op, ReadV3Request, WRITES_MAX};
+use super::bodies::{Batch, Create, ObjectText, Transact, Update, Write};
+use crate::api::{Op, ReadRequest, WRITES_MAX};
 use crate::service::record::{outline, stored};
 use sdk::JsonObject;
 use serde::de::DeserializeOwned;
@@ -28,7 +28,7 @@ macro_rules! read_struct {
 }
 
 pub fn read(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, ReadV3Request {
+    let request = read_struct!(text, ReadRequest {
         table: not_empty, id: not_empty, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain,
         order: plain, cursor: plain, fields: plain, params: object, expand: plain,
     });
@@ -49,48 +49,41 @@ pub fn update(text: &str) -> Option<Vec<u8>> {
 }
 
 pub fn batch(text: &str) -> Option<Vec<u8>> {
-    fn write(text: &str) -> Option<Write> {
-        Some(read_struct!(
-            text,
-            Write { op: operation, id: not_empty, record: printed, unset: plain, if_version: version }
-        ))
-    }
-    let writes_of = |text| list(text, write);
-    let request = read_struct!(text, Batch { table: not_empty, writes: writes_of });
+    let request = read_struct!(text, Batch { table: not_empty, writes: writes });
     encode(&request).ok()
 }
 
 pub fn transact(text: &str) -> Option<Vec<u8>> {
-    fn write(text: &str) -> Option<TableWrite> {
-        Some(read_struct!(
-            text,
-            TableWrite {
-                op: operation,
-                table: not_empty,
-                id: not_empty,
-                record: printed,
-                unset: plain,
-                if_version: version,
-                increment: object,
-                add: object,
-                remove: object
-            }
-        ))
-    }
-    let writes_of = |text| list(text, write);
-    let request = read_struct!(text, Transact { database: plain, writes: writes_of, migration: plain });
+    let request = read_struct!(text, Transact { database: not_empty, writes: writes, migration: plain });
     encode(&request).ok()
 }
 
-fn list<T>(text: &str, read: fn(&str) -> Option<T>) -> Option<Vec<T>> {
-    outline::items(text).filter(|items| items.len() <= WRITES_MAX)?.into_iter().map(read).collect()
+fn writes(text: &str) -> Option<Vec<Write>> {
+    outline::items(text).filter(|items| items.len() <= WRITES_MAX)?.into_iter().map(write).collect()
+}
+
+fn write(text: &str) -> Option<Write> {
+    Some(read_struct!(
+        text,
+        Write {
+            op: operation,
+            table: not_empty,
+            id: not_empty,
+            record: printed,
+            unset: plain,
+            if_version: version,
+            increment: object,
+            add: object,
+            remove: object
+        }
+    ))
 }
 
 fn plain<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_str(text).ok()
 }
 
-/// The edition decides what an empty id or table means.
+/// The general conversion refuses an empty id or table.
 fn not_empty(text: &str) -> Option<String> {
     plain(text).filter(|name: &String| !name.is_empty())
 }

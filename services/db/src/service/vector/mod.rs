@@ -1,4 +1,4 @@
-//! The vectors of a database's table. These rows lie in the table's section, and are written since format 7.
+//! The vectors of a database's table. These rows lie in the table's section.
 //!
 //! A vector is stored beside its record, under the record's *position*, which is its `created` version. It is either
 //! *given*, by the write of a field, or *embedded*, by a model from the text of a field. A given vector is the only

@@ -5,13 +5,12 @@
 
 use super::positions::Positions;
 use crate::api::{inner::*, *};
-use crate::service::access::guard::Guard;
 use crate::service::index::unique::Duplicate;
 use crate::service::record::stored::Record;
 use crate::service::table::head::{STUBS, Stub, TableState};
 use crate::service::table::history::Recorder;
 use crate::service::table::part;
-use crate::service::unparsed::{self, bodies};
+use crate::service::unparsed::bodies::ObjectText;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::versions;
@@ -33,10 +32,8 @@ enum Location {
 }
 
 /// The state of a commit while the head checks and applies its writes.
-struct Commit<'a> {
+struct Commit {
     state: TableState,
-    /// The rules, if the writes are an end user's.
-    guard: Option<&'a Guard>,
     /// The recorder of replaced records, if the table keeps a history.
     recorder: Option<Recorder>,
     /// The changes to records in the table's other parts, by part. Each part must add the old records to its history.
@@ -51,27 +48,17 @@ struct Commit<'a> {
     spill_to: u8,
 }
 
-pub fn commit(tx: &mut Tx, req: unparsed::Commit) -> Result<BatchResponse> {
+/// Applies all writes atomically, or fails.
+pub fn commit(tx: &mut Tx, CommitRequest { writes, .. }: CommitRequest) -> Result<Committed> {
     let state = TableState::load(tx)?;
-    apply(tx, state, req.body.writes, None)
-}
-
-/// Applies all writes atomically, or fails. If there is a `guard`, it must allow each write.
-pub fn apply(
-    tx: &mut Tx,
-    state: TableState,
-    writes: Vec<bodies::Write>,
-    guard: Option<&Guard>,
-) -> Result<BatchResponse> {
     let spill_to = (1 + tx.random() % PARTS) as u8;
     let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
     let (replaced, patches, removals) = Default::default();
-    let mut commit =
-        Commit { state, guard, recorder, replaced, bytes: 0, duplicates: vec![], patches, removals, spill_to };
+    let mut commit = Commit { state, recorder, replaced, bytes: 0, duplicates: vec![], patches, removals, spill_to };
     let mut duplicates = vec![];
-    let (mut reply, positions) = (BatchResponse::default(), Positions::in_command(tx, writes.len()));
-    for (at, write) in writes.into_iter().enumerate() {
-        let mut write = write.parsed()?;
+    let (mut reply, positions) = (Committed::default(), Positions::among(writes.len()));
+    for (at, CommitEntry { op, id, record, unset, if_version }) in writes.into_iter().enumerate() {
+        let mut write = Write { op, id, record: ObjectText(record).parsed()?, unset, if_version, ..Default::default() };
         // No record has an id that has just been generated.
         let held = if write.id.is_empty() { Ok(None) } else { commit.locate(tx, &write.id) };
         if write.id.is_empty() {
@@ -104,15 +91,15 @@ pub fn apply(
 
 /// Deletes one record. This is a separate endpoint, so that it can be allowed when the disk is full.
 pub fn erase(tx: &mut Tx, EraseRequest { table, id, if_version }: EraseRequest) -> Result<Done> {
-    let writes = vec![bodies::Write { op: Op::Delete, id, if_version, ..Default::default() }];
-    commit(tx, bodies::Batch { table, writes }.into()).map(|_| Done {})
+    let writes = vec![CommitEntry { op: Op::Delete, id, record: ObjectText::default().0, unset: vec![], if_version }];
+    commit(tx, CommitRequest { table, writes }).map(|_| Done {})
 }
 
 pub fn not_found() -> Error {
     NOT_FOUND.because("update failed: not found")
 }
 
-impl Commit<'_> {
+impl Commit {
     fn locate(&self, tx: &Tx, id: &str) -> Result<Option<Location>> {
         Ok(match part::record(tx, id)? {
             Some(record) => Some(Location::Local(record)),
@@ -126,20 +113,9 @@ impl Commit<'_> {
         let version = held
             .as_ref()
             .map(|(Location::Local(Record { version, .. }) | Location::Remote(Stub { version, .. }))| *version);
-        match (self.guard, &held) {
-            (None, _) => {}
-            (Some(guard), None) => guard.check_local(None, &write)?,
-            (Some(guard), Some(Location::Local(old))) => guard.check_local(Some(old), &write)?,
-            (Some(guard), Some(Location::Remote(stub))) => guard.check_remote(stub.version, &write)?,
-        }
         match (write.op, version) {
             (Op::Create, Some(_)) => return Err(ALREADY_EXISTS.because("record already exists")),
             (Op::Update, None) => return Err(not_found()),
-            // An end user may be allowed to write a record but not to read it, so this error does not reveal the
-            // current version.
-            (_, Some(version)) if self.guard.is_some() && ![0, version].contains(&write.if_version) => {
-                return Err(OTHER_VERSION.because(format!("the version is not {}", write.if_version)));
-            }
             _ => versions::check(version, false, write.if_version)?,
         }
         match (write.op, held) {
@@ -191,9 +167,6 @@ impl Commit<'_> {
             None if self.has_room() => self.store_local(tx, None, patch)?,
             None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
         };
-        if bytes > RECORD_BYTES_MAX && self.guard.is_some() {
-            return Err(BAD_RECORD.because(format!("record: would be larger than {RECORD_BYTES_MAX} bytes")));
-        }
         if bytes > RECORD_BYTES_MAX {
             return Err(
                 BAD_RECORD.because(format!("record: would have {bytes} bytes, and the limit is {RECORD_BYTES_MAX}"))

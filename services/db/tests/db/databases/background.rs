@@ -8,7 +8,7 @@ fn a_new_schema_reports_its_progress_and_the_records_that_do_not_fit() {
     write(&s, (0..30).map(|n| create("t", n, json!({"n": n, "same": 1}))));
     write(&s, [update("t", "7", json!({"team": "gone"}))]);
     let mut table = json!({
-        "schema": {"properties": {"n": {"maximum": 27}}},
+        "schema": {"properties": {"n": {"maximum": 27}, "same": {}}},
         "references": {"team": "teams cascade"},
         "indexes": [{"fields": ["same"], "unique": true}],
     });

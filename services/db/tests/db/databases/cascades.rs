@@ -5,7 +5,6 @@ use super::model::Dice;
 use super::teams::{ops, watch};
 use super::*;
 use database::deletion::STEP_PAUSE;
-use sdk::Format;
 use std::collections::BTreeMap;
 
 fn finish(s: &Sandbox) {
@@ -107,19 +106,6 @@ fn a_record_that_moves_within_an_index_is_not_missed() {
     write(&s, [update("users", "39", json!({"n": 0}))]);
     finish(&s);
     assert_eq!((members(), counts(&s)), (0, vec![0, 39]));
-}
-
-#[test]
-fn a_large_cascade_waits_for_the_end_of_an_upgrade() {
-    let s = team(30);
-    s.set_format(Format::V5);
-    delete_where(&s, "app/teams", "id == 'a'").unwrap();
-    let rows = s.row_count();
-    settle(&s);
-    assert_eq!((counts(&s), s.row_count()), (vec![0, 1, 30, 1, 1], rows));
-    s.set_format(Format::V6);
-    finish(&s);
-    assert_eq!(counts(&s), [0, 0, 0, 0, 1]);
 }
 
 const TABLES: [&str; 3] = ["a", "b", "c"];

@@ -1,9 +1,6 @@
 //! Tests of constraints that are checked at the commit, and of partial unique indexes.
 
 use super::*;
-use sdk::Format;
-use wire::error::reasons::UPGRADE_PENDING;
-use wire::failed_at::FailedAt;
 
 pub(super) fn open() -> Value {
     json!({"read": "true", "create": "true", "update": "true", "delete": "true"})
@@ -22,6 +19,7 @@ fn a_batch_swaps_unique_values_in_both_kinds_of_table() {
     let s = with_tables(json!({"seats": seats()}));
     s.ask::<CreateIndexRequest>(json!({"table": "seats", "field": "n", "unique": true})).unwrap();
     for (table, user) in [("seats", None), ("app/seats", None), ("app/seats", Some("ann"))] {
+        let seat = |id, n| json!({"op": "upsert", "id": id, "record": {"n": n}});
         let batch =
             |a, b| call::<BatchRequest>(&s, user, json!({"table": table, "writes": [seat("a", a), seat("b", b)]}));
         batch(1, 2).unwrap();
@@ -39,8 +37,9 @@ fn a_duplicate_is_the_error_of_the_write_that_was_not_repaired() {
     write(&s, [seat("x", 1)]);
     let writes = [seat("a", 1), seat("x", 2), seat("b", 1), seat("c", 3)];
     let request = json!({"transaction": {"database": "app", "writes": writes}});
-    let (error, at) = FailedAt::detach(s.ask::<inner::ApplyRequest>(request).unwrap_err());
+    let error = s.ask::<inner::ApplyRequest>(request).unwrap_err();
     assert!(error.is(&NOT_UNIQUE));
+    let at = error.failed_at.unwrap();
     assert_eq!((at.write, &*at.fields[0].field, &*at.fields[0].keyword), (Some(2), "n", "unique"));
     assert_eq!(visible(&s, None, "seats"), "x");
 }
@@ -64,7 +63,7 @@ fn records_that_require_each_other_are_created_and_deleted_together() {
 fn an_end_user_cannot_leave_a_duplicate_where_a_lookup_or_a_rule_reads() {
     let tickets = json!({"references": {"seat": "seats"}, "rules": {"create": "seat.n == 1"}});
     for schema in [
-        json!({"tables": {"seats": seats()}, "lookups": {"mine": "seats.n where owner == $user"}}),
+        json!({"tables": {"seats": seats()}, "lookups": {"mine": "seats.id where owner == $user"}}),
         json!({"tables": {"seats": seats(), "tickets": tickets}}),
     ] {
         let s = with_schema(schema);
@@ -84,7 +83,7 @@ fn the_rules_of_a_record_never_see_its_own_violation() {
     refused(transact(&s, Some("ann"), &writes), NOT_UNIQUE, "writes[1]");
     let test = json!({"op": "delete", "table": "notes", "id": "1", "where": "seat.n == 5"});
     let request = json!({"database": "app", "writes": [seat("b", 1), test]});
-    refused(call::<TransactV2Request>(&s, Some("ann"), request), NOT_UNIQUE, "writes[0]");
+    refused(call::<TransactRequest>(&s, Some("ann"), request), NOT_UNIQUE, "writes[0]");
 
     let notes = json!({"references": {"seat": "seats"}, "rules": {"create": "seat.n == null"}});
     let s = with_tables(json!({"seats": seats(), "notes": notes}));
@@ -120,7 +119,7 @@ fn a_partial_index_holds_exactly_for_the_records_that_a_rule_would_admit() {
         for (e, v) in values.as_array().unwrap().iter().enumerate() {
             let new = || transact(&s, None, &[create("t", "", json!({"e": e, "v": v, "text": "x".repeat(300)}))]);
             let request = json!({"table": "app/t", "query": format!("e == {e}")});
-            let count = |user| call::<CountV2Request>(&s, user, request.clone()).unwrap().count;
+            let count = |user| call::<CountRequest>(&s, user, request.clone()).unwrap().count;
             new().unwrap();
             let admitted = count(Some("ann"));
             assert_eq!(new().is_err_and(|error| error.is(&NOT_UNIQUE)), admitted == 1, "{condition} for {v}");
@@ -141,6 +140,7 @@ fn a_partial_index_is_built_follows_a_rename_and_holds_until_it_is_replaced() {
     settle(&s);
     let revive = || transact(&s, None, &[update("t", "5", json!({"gone": 0}))]);
     refused(revive(), NOT_UNIQUE, "e where gone == 0");
+    write(&s, [create("t", "new", json!({"e": 1}))]);
     let mut filled = partial("gone == 0");
     filled["backfill"] = json!({"gone": 0});
     refused(set(filled), BAD_SCHEMA, "could break the unique index");
@@ -162,7 +162,7 @@ fn a_partial_index_is_built_follows_a_rename_and_holds_until_it_is_replaced() {
 fn a_partial_index_compares_declared_times_as_instants() {
     let mut table = partial("at >= '2030-01-01T00:00:00Z'");
     table["schema"] = json!({"properties": {"e": {}, "at": {"type": "string", "format": "date-time"}}});
-    let s = with_schema(json!({"edition": 2027, "tables": {"t": table}}));
+    let s = with_schema(json!({"tables": {"t": table}}));
     let twice = |at: &str| transact(&s, None, &vec![create("t", "", json!({"e": 1, "at": at})); 2]);
     twice("2030-01-01T00:30:00+01:00").unwrap();
     refused(twice("2029-12-31T23:30:00-01:00"), NOT_UNIQUE, "");
@@ -174,7 +174,7 @@ fn a_condition_that_an_index_cannot_keep_is_refused() {
     let set = |mut table: Value| {
         table["references"] = json!({"up": "t unset", "root": "t"});
         table["schema"] = json!({"properties": {"e": {"type": "integer"}, "state": {"enum": ["on", "off"]}}});
-        set_schema(&s, json!({"edition": 2027, "tables": {"t": table}}))
+        set_schema(&s, json!({"tables": {"t": table}}))
     };
     for condition in ["", "e == '1'", "e > $now", "e == $user", "e == root", "e in [1", "up == null", "root.e == 1"] {
         refused(set(partial(condition)), BAD_SCHEMA, "the `where` of the index e");
@@ -182,8 +182,6 @@ fn a_condition_that_an_index_cannot_keep_is_refused() {
     refused(set(partial("stat == 'on'")), BAD_SCHEMA, "stat");
     refused(set(partial("state == 'On'")), BAD_SCHEMA, "On");
     refused(set(json!({"indexes": [{"fields": ["e"], "where": "e > 0"}]})), BAD_SCHEMA, "needs unique");
-    s.set_format(Format::V6);
-    refused(set_schema(&s, json!({"tables": {"t": partial("e > 0")}})), UPGRADE_PENDING, "format 7");
 }
 
 #[test]

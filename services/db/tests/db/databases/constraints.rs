@@ -1,7 +1,6 @@
 //! Tests of replaced indexes, decimal increments, defaults and the list of bad fields.
 
 use super::*;
-use wire::failed_at::FailedAt;
 
 fn indexed(field: &str, unique: bool) -> Value {
     json!({"tables": {"t": {"indexes": [{"fields": [field], "unique": unique}]}}})
@@ -74,14 +73,16 @@ fn decimal_increments_are_exact() {
 fn defaults_are_found_behind_references_and_required_ones_complete_older_records() {
     let s = with_tables(json!({"t": {}}));
     write(&s, [create("t", "old", json!({}))]);
-    let properties = json!({"role": {"$ref": "#/$defs/role"}, "tag": {"default": "new"}});
+    let properties = json!({"role": {"$ref": "#/$defs/role"}, "tag": {"default": "new"}, "n": {}});
     let schema = json!({"required": ["role"], "properties": properties, "$defs": {"role": {"default": "viewer"}}});
     let table = json!({"schema": schema, "rules": {"update": "true"}, "fields": {"role": "server"}});
     set_schema(&s, json!({"tables": {"t": table}})).unwrap();
     transact(&s, Some("ann"), &[update("t", "old", json!({"n": 1}))]).unwrap();
     write(&s, [create("t", "new", json!({}))]);
-    let expected =
-        [json!({"id": "old", "role": "viewer", "n": 1}), json!({"id": "new", "role": "viewer", "tag": "new"})];
+    let expected = [
+        json!({"id": "old", "role": "viewer", "tag": "new", "n": 1}),
+        json!({"id": "new", "role": "viewer", "tag": "new"}),
+    ];
     assert_eq!(records(&s, None, "t"), expected);
     let unset = json!({"op": "update", "table": "t", "id": "old", "unset": ["role"]});
     refused(transact(&s, None, &[unset]), INVALID_RECORD, "role");
@@ -95,15 +96,15 @@ fn invalid_record_lists_every_bad_field_that_the_caller_may_know_of() {
     let schema = json!({"required": ["name"], "properties": properties, "additionalProperties": false});
     let table = json!({"schema": schema, "references": {"up": "t"}, "rules": {"update": "true"}});
     set_schema(&s, json!({"tables": {"t": table}})).unwrap();
-    let writes = [update("t", "a", json!({"up": 1, "tags": ["a", "long"], "x": 1}))];
+    let writes = [update("t", "a", json!({"up": 1, "tags": ["a", "long"]}))];
     let bad_fields = |user: Value| {
         let request = json!({"transaction": {"database": "app", "writes": writes}, "user": user});
-        let fields = FailedAt::detach(s.ask::<inner::ApplyRequest>(request).unwrap_err()).1.fields;
+        let fields = s.ask::<inner::ApplyRequest>(request).unwrap_err().failed_at.unwrap_or_default().fields;
         let mut found = Vec::from_iter(fields.iter().map(|bad| format!("{} {}", bad.field, bad.keyword)));
         found.sort();
         found
     };
-    let all = ["name required", "secret additionalProperties", "tags.1 maxLength", "up type", "x additionalProperties"];
+    let all = ["name required", "secret additionalProperties", "tags.1 maxLength", "up type"];
     assert_eq!(bad_fields(Value::Null), all);
     assert_eq!(bad_fields(json!({"user": "ann"})), all[2..]);
 }

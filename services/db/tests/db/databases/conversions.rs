@@ -102,7 +102,7 @@ fn a_chain_of_conversions_is_exact_under_writes_and_lost_repeated_and_late_batch
 
 #[test]
 fn a_fill_keeps_the_values_of_others_and_may_set_only_its_fields() {
-    let s = items(4, json!({"schema": {"properties": {"double": {"default": -1}}}}));
+    let s = items(4, json!({"schema": {"properties": {"n": {}, "double": {"default": -1}}}}));
     write(&s, [update("items", "0", json!({"double": 70}))]);
     step(&s, "double", "begin", &["double"]);
     let mut request = converted(&s, "double", 0);
@@ -170,7 +170,7 @@ fn watchers_see_converted_records_but_times_stay_and_no_event_is_published() {
     step(&s, "cents", "begin", &[]);
     drain(&s, "cents");
     assert_eq!((column(&s, "items", "at"), s.sent().len()), before);
-    let seen = s.items(WatchRequest { table: "app/items".into(), after: 3 }).unwrap();
+    let seen = s.items(WatchRequest::default().table("app/items".into()).after(3)).unwrap();
     assert_eq!(Vec::from_iter(seen.iter().map(|change| change.id.as_str())), ["1", "2"]);
 }
 
@@ -184,7 +184,7 @@ fn a_rule_is_not_applied_to_values_that_are_changing_in_place() {
         write(&s, [create("items", "a", json!({"n": 1}))]);
         step(&s, "cents", "begin", &[]);
         drain(&s, "cents");
-        let read = |table: &str| call::<ReadV2Request>(&s, Some("ann"), json!({"table": table}));
+        let read = |table: &str| call::<ReadRequest>(&s, Some("ann"), json!({"table": table}));
         refused(read("app/items"), MIGRATING, "the rule reads");
         assert_eq!(read("app/parts").is_err(), is_suspended, "{rule}");
         step(&s, "cents", "finish", &[]);

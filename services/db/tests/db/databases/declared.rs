@@ -21,7 +21,7 @@ fn exported(s: &Sandbox) -> Value {
 /// Returns a blog whose definition uses these names.
 fn blog([title, owner, post]: [&str; 3], is_renamed: bool) -> Value {
     let own = format!("{owner} == $user");
-    let mut schema = json!({"strict": true, "lookups": {"mine": format!("posts.id where {own}")}, "tables": {
+    let mut schema = json!({"lookups": {"mine": format!("posts.id where {own}")}, "tables": {
         "posts": {
             "schema": {"$ref": "#/$defs/post", "$defs": {"post": {
                 "properties": {title: {"type": "string"}, owner: {}}, "required": [title], "additionalProperties": false,
@@ -61,9 +61,9 @@ fn both_names_work_at_once_whichever_the_definition_uses() {
         assert_eq!(ids(&s, json!({"table": "app/notes", "query": query, "orderBy": by_parent})), "21");
         assert_eq!(ids(&s, json!({"table": "app/posts", "query": format!("any(notes.{post}, id == '3')")})), "3");
         let expand = json!({"table": "app/notes", "id": "1", "expand": [format!("{post}.notes.{post}")]});
-        let parent = s.ask::<ReadV2Request>(expand).unwrap().records[0].0["_expand"][post].clone();
+        let parent = s.ask::<ReadRequest>(expand).unwrap().records[0].0["_expand"][post].clone();
         assert_eq!([&parent[title], &parent["_expand"][format!("notes.{post}")][0][post]], ["Pear", "1"]);
-        let groups = s.ask::<AggregateV3Request>(json!({"table": "app/posts", "group_by": [owner]})).unwrap().groups;
+        let groups = s.ask::<AggregateRequest>(json!({"table": "app/posts", "group_by": [owner]})).unwrap().groups;
         assert_eq!((&groups[0].key.0[owner], groups[0].records), (&json!("ann"), 2));
         let found = s.ask::<SearchRequest>(json!({"table": "app/posts", "text": "fig"})).unwrap();
         assert_eq!(found.records[0].0[title], "fig");
@@ -150,7 +150,7 @@ fn a_value_that_already_has_the_new_name_is_never_lost_and_passes_no_protection(
 fn a_dropped_field_leaves_the_stored_rows_and_is_ignored_in_writes() {
     let s = with_posts(json!({}), json!([{"n": 1, "secret": "x"}]));
     let closed = json!({"properties": {"n": {}}, "additionalProperties": false});
-    set_schema(&s, json!({"strict": true, "tables": {"posts": {"schema": closed, "dropped": ["secret"]}}})).unwrap();
+    set_schema(&s, json!({"tables": {"posts": {"schema": closed, "dropped": ["secret"]}}})).unwrap();
     write(&s, [create("posts", 1, json!({"n": 2, "secret": "x"}))]);
     assert_eq!(ids(&s, json!({"table": "app/posts", "query": "secret == 'x'"})), "");
     refused(
@@ -158,7 +158,7 @@ fn a_dropped_field_leaves_the_stored_rows_and_is_ignored_in_writes() {
         BAD_QUERY,
         "dropped",
     );
-    let page = s.ask::<ReadV2Request>(json!({"table": "app/posts", "expand": ["secret", "posts.secret"]})).unwrap();
+    let page = s.ask::<ReadRequest>(json!({"table": "app/posts", "expand": ["secret", "posts.secret"]})).unwrap();
     assert_eq!(page.records[0].0["_expand"], json!({}));
     set(&s, json!({})).unwrap();
     assert_eq!(exported(&s), json!([{"n": 1}, {"n": 2}]));
@@ -188,7 +188,7 @@ fn a_watch_starts_again_if_a_backfill_changes_its_result() {
     for (query, expected) in [("state == 'open'", "sync truncate create0 sync"), ("n == 1", "sync")] {
         let s = with_posts(json!({}), json!([{"n": 1}]));
         s.meanwhile(|s| assert!(set(s, json!({"backfill": {"state": "open"}})).unwrap().changed));
-        let items = s.items(WatchV2Request::default().table("app/posts".into()).query(query.into())).unwrap();
+        let items = s.items(WatchRequest::default().table("app/posts".into()).query(query.into())).unwrap();
         assert_eq!(ops(&items), expected);
     }
 }
@@ -213,8 +213,6 @@ fn a_mistaken_declaration_is_refused_and_changes_nothing() {
     ] {
         refused(set(&s, definition), BAD_SCHEMA, words);
     }
-    s.set_format(sdk::Format::V5);
-    refused(set(&s, json!({"dropped": []})), wire::error::reasons::UPGRADE_PENDING, "format 6");
     assert_eq!(exported(&s), json!([{"a": 1}, {"a": 2}]));
 }
 
@@ -224,7 +222,7 @@ fn a_watch_with_existing_records_sends_them_again_in_their_new_form() {
     // A query with `$now` is run again instead of following the change log.
     for (change, query) in changes.iter().flat_map(|change| ["", "instant(at) < $now"].map(|query| (change, query))) {
         let s = with_posts(json!({}), json!([{"a": 1, "at": "1969-01-01T00:00:00Z"}]));
-        let request = WatchV2Request::default().table("app/posts".into()).query(query.into()).existing(true);
+        let request = WatchRequest::default().table("app/posts".into()).query(query.into()).existing(true);
         let definition = change.clone();
         s.meanwhile(move |s| assert!(set(s, definition).unwrap().changed));
         let items = s.first_items(request.clone(), 6).unwrap();

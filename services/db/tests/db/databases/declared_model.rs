@@ -1,6 +1,6 @@
 //! Writers of three releases use their own names for one field, while the field is renamed back and forth and another
-//! is backfilled and dropped. No call may fail, and every read must equal a simple model. Some worlds also
-//! raise and lower the edition, under which a default takes the place of the backfill.
+//! is backfilled and dropped. No call may fail, and every read must equal a simple model. In some worlds, a
+//! default can take the place of the backfill.
 
 use super::model::Dice;
 use super::*;
@@ -17,7 +17,9 @@ struct World {
     known: usize,
     backfill: Option<u64>,
     is_dropped: bool,
-    changes_edition: bool,
+    uses_defaults: bool,
+    /// Whether the current schema has properties, and a default in place of a backfill.
+    is_declared: bool,
     /// The records that open pages have read, each with the name that its page edits.
     pages: Vec<(&'static str, Value)>,
 }
@@ -39,8 +41,11 @@ impl World {
         if self.is_dropped {
             (table["dropped"], table["indexes"]) = (json!(["tag"]), json!([{"fields": [name]}]));
         }
-        let edition = if self.changes_edition { self.dice.pick(&[2026, 2027, 2027]) } else { 2026 };
-        if edition == 2027 {
+        let is_declared = self.uses_defaults && self.dice.below(3) > 0;
+        // A backfill that follows a default is applied again.
+        let was_filled = was_filled && (is_declared || !self.is_declared);
+        self.is_declared = is_declared;
+        if is_declared {
             table["schema"]["properties"] = json!({name: {"type": "integer"}});
             if !self.is_dropped {
                 table["schema"]["properties"]["tag"] = self.backfill.map_or(json!({}), |tag| json!({"default": tag}));
@@ -51,7 +56,7 @@ impl World {
         for (_, tag) in self.model.values_mut() {
             *tag = tag.or(self.backfill.filter(|_| !was_filled)).filter(|_| !self.is_dropped);
         }
-        set_schema(&self.sandbox, json!({"edition": edition, "tables": {"t": table}})).unwrap();
+        set_schema(&self.sandbox, json!({"tables": {"t": table}})).unwrap();
     }
 
     fn put(&mut self, id: &str, mut change: Value, number: impl Fn(u64) -> u64) {
@@ -122,7 +127,8 @@ fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
             known: 1,
             backfill: None,
             is_dropped: false,
-            changes_edition: seed > 3,
+            uses_defaults: seed > 3,
+            is_declared: false,
             pages,
         };
         (0..20).for_each(|id| world.put(&id.to_string(), json!({"record": {"a": id % 3}}), |_| id % 3));

@@ -136,14 +136,10 @@ fn a_forged_event_learns_nothing_and_a_stray_value_passes_no_protection() {
 }
 
 #[test]
-fn an_event_that_would_grow_too_large_is_truncated_and_format_6_sends_no_upgrade() {
+fn an_event_that_would_grow_too_large_is_truncated() {
     let mut app = App::new(json!({}));
     app.write(create("posts", 0, json!({"a": "x".repeat(100 << 10)})));
     app.define(json!({"renamed": {"a": "b", "b": "c"}}));
     let message = app.consume("posts", "").remove(0).message.0;
     assert!(message["truncated"] == true && !message.contains_key("record"));
-    let sent = app.forwarded;
-    app.db.set_format(sdk::Format::V6);
-    app.define(json!({"backfill": {"d": 1}}));
-    assert_eq!(app.forwarded, sent);
 }

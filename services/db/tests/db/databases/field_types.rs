@@ -1,10 +1,6 @@
-//! What the declared types of fields mean under edition 2027.
+//! What the declared types of fields mean.
 
 use super::*;
-
-pub fn under_2027(tables: Value) -> Sandbox {
-    with_schema(json!({"edition": 2027, "tables": tables}))
-}
 
 pub fn time() -> Value {
     json!({"type": ["string", "null"], "format": "date-time"})
@@ -15,8 +11,8 @@ pub fn matching(sandbox: &Sandbox, query: &str) -> String {
     ids(sandbox, json!({"table": "app/t", "query": query}))
 }
 
-pub fn ask(sandbox: &Sandbox, query: &str) -> Result<ReadV3Response> {
-    sandbox.ask::<ReadV3Request>(json!({"table": "app/t", "query": query}))
+pub fn ask(sandbox: &Sandbox, query: &str) -> Result<ReadResponse> {
+    sandbox.ask::<ReadRequest>(json!({"table": "app/t", "query": query}))
 }
 
 fn index_of(sandbox: &Sandbox, query: &str, order: &str) -> String {
@@ -29,7 +25,7 @@ fn times_are_validated_compared_and_indexed_as_instants() {
     let properties = json!({"at": time(), "day": {"type": "string", "format": "date"}, "slots": slots});
     let schema = json!({"$defs": {"time": time()}, "properties": properties});
     let indexes = json!([{"fields": ["at"], "unique": true}]);
-    let s = under_2027(json!({"t": {"schema": schema, "fields": {"made": "created_at"}, "indexes": indexes}}));
+    let s = with_tables(json!({"t": {"schema": schema, "fields": {"made": "created_at"}, "indexes": indexes}}));
     write(&s, [create("t", "a", json!({"at": "2030-03-01T12:00:00+02:00", "day": "2030-03-01"}))]);
     write(&s, [create("t", "b", json!({"at": "2030-03-01T11:00:00.000001Z"}))]);
     write(&s, [create("t", "c", json!({"at": null, "slots": [{"start": "2030-03-01 09:00:00+00"}]}))]);
@@ -49,7 +45,7 @@ fn times_are_validated_compared_and_indexed_as_instants() {
     for query in ["at > 5", "made > '2030-03-01T12:00'", "at startswith '2030'"] {
         refused(ask(&s, query), BAD_QUERY, "a time");
     }
-    let totals = s.ask::<AggregateV3Request>(json!({"table": "app/t", "field": "at"})).unwrap();
+    let totals = s.ask::<AggregateRequest>(json!({"table": "app/t", "field": "at"})).unwrap();
     assert_eq!(totals.min_text.unwrap(), "2030-03-01T10:00:00.000Z");
     assert_eq!(totals.max_text.unwrap(), "2030-03-01T11:00:00.000001Z");
 
@@ -66,7 +62,7 @@ fn times_are_validated_compared_and_indexed_as_instants() {
 #[test]
 fn integer_ids_and_references_compare_as_numbers() {
     let properties = json!({"id": {"type": "integer", "minimum": 1}, "up": {"type": "integer", "default": 9}});
-    let s = under_2027(json!({"t": {"schema": {"properties": properties}, "references": {"up": "t cascade"}}}));
+    let s = with_tables(json!({"t": {"schema": {"properties": properties}, "references": {"up": "t cascade"}}}));
     write(&s, [create("t", 9, json!({})), create("t", "", json!({"id": 10, "up": "9"}))]);
     write(&s, [create("t", 100, json!({"up": 10}))]);
     assert_eq!(records(&s, None, "t")[2], json!({"id": "100", "up": "10"}));
@@ -75,7 +71,7 @@ fn integer_ids_and_references_compare_as_numbers() {
     }
     assert_eq!(ids(&s, json!({"table": "app/t", "orderBy": "id desc", "limit": 1})), "100109");
     assert_eq!(index_of(&s, "", "id"), "integer(id)");
-    let totals = s.ask::<AggregateV3Request>(json!({"table": "app/t", "field": "id", "group_by": ["up"]})).unwrap();
+    let totals = s.ask::<AggregateRequest>(json!({"table": "app/t", "field": "id", "group_by": ["up"]})).unwrap();
     let groups = totals.groups.iter().map(|group| json!([group.key.0["up"], group.max]));
     assert_eq!(Value::from_iter(groups), json!([["9", 10.0], ["10", 100.0]]));
     for id in ["x", "007", "0"] {
@@ -95,7 +91,7 @@ fn integer_ids_and_references_compare_as_numbers() {
 #[test]
 fn a_table_with_properties_is_closed_unless_it_says_otherwise() {
     let properties = json!({"title": {}, "address": {"type": "object"}});
-    let s = under_2027(json!({
+    let s = with_tables(json!({
         "t": {"schema": {"properties": properties}, "fields": {"owner": "creator"}},
         "open": {"schema": {"properties": properties, "additionalProperties": true}},
         "shut": {
@@ -131,9 +127,9 @@ fn a_nested_object_with_properties_is_closed_too() {
         "free": {"type": "object"},
     });
     let tables = json!({"t": {"schema": {"properties": properties}}});
-    let s = with_schema(json!({"tables": tables}));
+    let s = with_tables(json!({"t": {}}));
     write(&s, [create("t", "old", json!({"stops": [{"city": "A"}, {"zip": 1}]}))]);
-    s.ask::<SetSchemaRequest>(json!({"database": "app", "edition": 2027, "tables": tables})).unwrap();
+    s.ask::<SetSchemaRequest>(json!({"database": "app", "tables": tables})).unwrap();
     for (part, value, error) in [
         ("record", json!({"address": {"citty": "B"}}), "address.citty: t declares no such field. Did you mean city?"),
         ("record", json!({"address": {"zip": 1}}), "address.zip: t declares no such field"),
@@ -166,7 +162,7 @@ fn a_nested_object_admits_the_names_of_every_branch_and_choice() {
         "stops": {"anyOf": [{"items": {"properties": {"state": {"default": "due"}}}}, {"type": "null"}]},
     });
     let schema = json!({"properties": properties, "if": true, "then": adds("zip"), "anyOf": [adds("state"), true]});
-    let s = with_schema(json!({"edition": 2027, "tables": {"t": {"schema": schema}}}));
+    let s = with_schema(json!({"tables": {"t": {"schema": schema}}}));
     let big = wire::exact::integer("25000000000000000001");
     let record = json!({"address": {"zip": 1, "state": 2}, "either": {"zip": 1}, "amount": big});
     write(&s, [create("t", "a", record)]);
@@ -184,7 +180,7 @@ fn queries_and_rules_convert_constants_to_the_declared_type() {
         "status": {"anyOf": [{"enum": ["public", "private"]}, {"type": "null"}]},
         "tags": {"type": "array", "items": {"enum": ["red"]}},
     });
-    let s = under_2027(json!({"t": {"schema": {"properties": properties}, "rules": {"read": "age == '18'"}}}));
+    let s = with_tables(json!({"t": {"schema": {"properties": properties}, "rules": {"read": "age == '18'"}}}));
     write(
         &s,
         [create("t", "a", json!({"age": 18, "city": "Bern"})), create("t", "b", json!({"age": 9, "city": "Århus"}))],
@@ -200,12 +196,12 @@ fn queries_and_rules_convert_constants_to_the_declared_type() {
 }
 
 #[test]
-fn schemas_that_mislead_are_refused_and_only_warned_of_under_2026() {
+fn schemas_that_mislead_are_refused() {
     let with = |property: Value| json!({"tables": {"t": {"schema": {"properties": {"x": property}}}}});
     let mut wrong_value = with(json!({"enum": ["private"]}));
     wrong_value["tables"]["t"]["rules"] = json!({"read": "x != 'Private'"});
     let slugs = json!({"indexes": [{"fields": ["slug"], "unique": true}], "rules": {"create": "true"}});
-    for (mut schema, words) in [
+    for (schema, words) in [
         (with(json!({"readOnly": true})), "readOnly has no effect"),
         (with(json!({"items": {"properties": {"state": {"default": "due"}}}})), "state has no effect"),
         (with(json!({"writeOnly": true})), "a table with its own rules"),
@@ -213,12 +209,9 @@ fn schemas_that_mislead_are_refused_and_only_warned_of_under_2026() {
         (json!({"lookups": {"own": "t.slug where owner == $user"}, "tables": {"t": slugs}}), "Look up the id"),
     ] {
         let s = Sandbox::new(service());
-        schema["strict"] = true.into();
-        assert!(set_schema(&s, schema.clone()).unwrap().warnings.concat().contains(words), "{words}");
-        schema["edition"] = 2027.into();
         refused(set_schema(&s, schema), BAD_SCHEMA, words);
     }
-    let s = under_2027(json!({}));
+    let s = with_tables(json!({}));
     let schema = json!({"properties": {"at": time(), "title": {"type": "string"}}, "additionalProperties": false});
     let table = json!({"schema": schema, "rules": {"read": "not title in $times"}});
     refused(set_schema(&s, json!({"lookups": {"times": "t.at"}, "tables": {"t": table}})), BAD_SCHEMA, "is a time");

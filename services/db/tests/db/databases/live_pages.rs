@@ -32,7 +32,7 @@ fn blog() -> Sandbox {
     s
 }
 
-fn pages(s: &Sandbox, user: Option<&str>, request: &Value) -> Result<Vec<ReadV3Response>> {
+fn pages(s: &Sandbox, user: Option<&str>, request: &Value) -> Result<Vec<ReadResponse>> {
     let request: WatchPageRequest = serde_json::from_value(request.clone()).unwrap();
     match user {
         Some(user) => s.items_as_user(&person(user), request),
@@ -41,7 +41,7 @@ fn pages(s: &Sandbox, user: Option<&str>, request: &Value) -> Result<Vec<ReadV3R
 }
 
 /// Shows each page as the values at `pointer` in its records.
-fn shown(pages: &[ReadV3Response], pointer: &str) -> String {
+fn shown(pages: &[ReadResponse], pointer: &str) -> String {
     let value = |record: &sdk::JsonObject| json!(record.0).pointer(pointer).cloned();
     json!(pages.iter().map(|page| page.records.iter().map(value).collect()).collect::<Vec<Vec<_>>>()).to_string()
 }
@@ -88,7 +88,7 @@ fn a_request_is_refused_as_by_read() {
         let mut request = newest();
         request[field] = value.clone();
         let error = pages(&s, Some("ann"), &request).unwrap_err();
-        assert_eq!(error.detail, call::<ReadV3Request>(&s, Some("ann"), request).unwrap_err().detail);
+        assert_eq!(error.detail, call::<ReadRequest>(&s, Some("ann"), request).unwrap_err().detail);
     }
 }
 
@@ -107,9 +107,7 @@ fn a_page_of_a_standalone_table_follows_its_name() {
 
 #[test]
 fn a_page_with_an_id_follows_what_its_query_tests() {
-    let (s, mut schema) = (blog(), schema(VISIBLE, VISIBLE));
-    schema["edition"] = 2027.into();
-    set_schema(&s, schema).unwrap();
+    let s = blog();
     s.meanwhile(|s| write(s, [update("people", "1", json!({"n": 0}))]));
     let request = json!({"table": "app/posts", "id": "1", "query": "author.n > 0"});
     assert_eq!(shown(&pages(&s, Some("ann"), &request).unwrap(), "/n"), "[[1],[]]");
@@ -135,21 +133,18 @@ proptest! {
         expand in prop::sample::select(vec!["author", "comments.post", "comments.post.author", "author.posts.author"]),
         id in prop::sample::select(vec!["", "", "1"]),
         query in prop::sample::select(vec!["", "n in [1, 2]", "author.n > 0"]),
-        edition in 2026..=2027,
     ) {
         let s = blog();
-        let mut schema = schema(VISIBLE, rule);
-        schema["edition"] = json!(edition);
-        set_schema(&s, schema).unwrap();
+        set_schema(&s, schema(VISIBLE, rule)).unwrap();
         let request =
             json!({"table": "app/posts", "id": id, "query": query, "orderBy": order, "limit": 2, "expand": [expand]});
-        let results = Arc::new(Mutex::new(vec![call::<ReadV3Request>(&s, user, request.clone()).unwrap()]));
+        let results = Arc::new(Mutex::new(vec![call::<ReadRequest>(&s, user, request.clone()).unwrap()]));
         for write in writes {
             let (results, request) = (results.clone(), request.clone());
             s.meanwhile(move |s| {
                 // A write is refused if it refers to a deleted record.
                 if transact(s, None, &[write]).is_ok() {
-                    results.lock().unwrap().push(call::<ReadV3Request>(s, user, request).unwrap());
+                    results.lock().unwrap().push(call::<ReadRequest>(s, user, request).unwrap());
                 }
             });
         }

@@ -8,7 +8,6 @@ mod constraints;
 mod conversions;
 mod declared;
 mod declared_model;
-mod edition_changes;
 mod embeddings;
 mod events;
 mod exact_reads;
@@ -24,6 +23,7 @@ mod schemas;
 pub mod sql;
 mod teams;
 mod transactions;
+mod type_changes;
 mod unparsed;
 mod vector_model;
 mod vectors;
@@ -90,7 +90,7 @@ fn delete(table: &str, id: &str) -> Value {
 }
 
 fn records(sandbox: &Sandbox, user: Option<&str>, table: &str) -> Vec<Value> {
-    let page = call::<ReadV2Request>(sandbox, user, json!({"table": format!("app/{table}"), "limit": 1000})).unwrap();
+    let page = call::<ReadRequest>(sandbox, user, json!({"table": format!("app/{table}"), "limit": 1000})).unwrap();
     page.records.into_iter().map(|record| Value::Object(record.0)).collect()
 }
 

@@ -62,7 +62,7 @@ fn random_tables(dice: &mut Dice) -> Value {
     for table in TABLES {
         let rules = Value::from_iter(["read", "create", "update", "delete"].map(|op| (op, dice.pick(&RULES))));
         let fields = json!({"user": dice.pick(&["fixed", "true", "true", "team in $joined"])});
-        tables[table] = json!({"rules": rules, "fields": fields, "schema": {"properties": {"n": {"maximum": 2}}}});
+        tables[table] = json!({"rules": rules, "fields": fields, "schema": {"properties": {"n": {"maximum": 2}, "team": {}, "up": {}}}});
         tables[table]["indexes"] = json!([{"fields": ["user"], "unique": true, "where": "n > 0"}]);
         let actions = ["restrict", "cascade", "unset"];
         tables[table]["references"] = match table {
@@ -288,16 +288,16 @@ fn random_schemas_memberships_and_calls_agree_with_a_model() {
             }
             let (mut next, returning) = (model.clone(), dice.below(4) == 0);
             let request = json!({"database": "app", "writes": writes, "returning": returning});
-            match (next.transact(user, &writes, returning), call::<TransactV2Request>(&s, user, request)) {
+            match (next.transact(user, &writes, returning), call::<TransactRequest>(&s, user, request)) {
                 (Ok(records), Ok(reply)) if records == json!(reply.records) => model = next,
                 (Err(reason), Err(error)) if error.is(&reason) => drop(outcomes.insert(error.reason.to_string())),
                 (expected, got) => panic!("seed {seed}: {user:?} {writes:?}: {expected:?} but {got:?}"),
             }
             let (user, table) = ((dice.below(4) > 0).then(|| dice.pick(&USERS)), dice.pick(&TABLES));
             let request = json!({"table": format!("app/{table}"), "orderBy": "id"});
-            let page = call::<ReadV2Request>(&s, user, request.clone()).ok();
+            let page = call::<ReadRequest>(&s, user, request.clone()).ok();
             let read = page.map(|page| Vec::from_iter(page.records.into_iter().map(|record| Value::Object(record.0))));
-            let count = call::<CountV2Request>(&s, user, request).ok().map(|reply| reply.count as usize);
+            let count = call::<CountRequest>(&s, user, request).ok().map(|reply| reply.count as usize);
             assert_eq!(count, read.as_ref().map(Vec::len), "seed {seed}: {user:?} counts {table}");
             assert_eq!(read, model.read(user, table), "seed {seed}: {user:?} reads {table} under {}", model.tables);
         }

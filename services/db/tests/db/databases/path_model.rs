@@ -1,6 +1,6 @@
 //! Compares queries through references with a model, on random schemas, rules and records. `DB_SEEDS` sets how many.
 //!
-//! A *typed* database has edition 2027. Its ids are integers, and it holds the numbers of the model as times.
+//! A *typed* database has integer ids, and holds the numbers of the model as times.
 
 use super::*;
 use std::collections::BTreeMap;
@@ -278,9 +278,8 @@ fn database_of(random: &mut Random, is_typed: bool) -> (Model, Sandbox) {
         }
         model.rules.push(rule);
     }
-    let edition = if is_typed { 2027 } else { 2026 };
     let lookups = json!({"mine": "t0.n where owner == $user"});
-    let s = with_schema(json!({"edition": edition, "strict": true, "lookups": lookups, "tables": tables}));
+    let s = with_schema(json!({"lookups": lookups, "tables": tables}));
     let all: Vec<_> = (0..TABLES).flat_map(|t| (0..model.records[t].len()).map(move |at| (t, at))).collect();
     write(&s, all.iter().map(|(table, at)| create(&format!("t{table}"), model.id(*at), json!({"n": null}))));
     write(&s, all.iter().map(|(table, at)| model.change(random, *table, *at)));
@@ -294,11 +293,11 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     let (user, query) = (is_ruled.then_some(viewer.user), model.condition(random, table, 4, false));
     let mut expected = model.matches(viewer, table, &query);
     let mut request = json!({"table": format!("app/t{table}"), "query": query.text(), "params": {"user": viewer.user}});
-    if model.is_typed && !query.text().contains("$user") {
+    if !query.text().contains("$user") {
         request["params"] = json!({});
     }
     let context = format!("seed {seed}, {user:?}, {request}");
-    let count = call::<CountV3Request>(s, user, request.clone()).expect(&context).count;
+    let count = call::<CountRequest>(s, user, request.clone()).expect(&context).count;
     assert_eq!(count as usize, expected.len(), "{context}");
 
     let number = |record: &Value, term: &Term| model.value(viewer, table, record, term).as_i64();
@@ -309,7 +308,7 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
         *total = if model.is_typed { own.max(*total) } else { own + *total };
     }
     (request["group_by"], request["field"]) = (json!([key.text()]), summed.text().into());
-    let found = call::<AggregateV3Request>(s, user, request.clone()).expect(&context).groups;
+    let found = call::<AggregateRequest>(s, user, request.clone()).expect(&context).groups;
     let total = |group: &Group| plain(&json!(group.max_text)).as_i64().unwrap_or(group.sum as i64);
     assert_eq!(found.len(), groups.len(), "{context}: {request}");
     let found = found.iter().map(|group| (plain(&group.key.0[&key.text()]).as_i64(), total(group)));
@@ -322,7 +321,7 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     }
     if random.below(2) == 0 {
         expected.reverse();
-        match request["orderBy"].as_str().filter(|_| model.is_typed) {
+        match request["orderBy"].as_str() {
             Some(order) => request["orderBy"] = order.replace("nulls first", "desc").into(),
             None => request["order"] = "desc".into(),
         }
@@ -330,7 +329,7 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     request["limit"] = random.pick(&[1, 4, 30]).into();
     let mut found = vec![];
     while request["cursor"] != "" {
-        let page = call::<ReadV3Request>(s, user, request.clone()).expect(&context);
+        let page = call::<ReadRequest>(s, user, request.clone()).expect(&context);
         if found.is_empty() {
             request["versions"] = page.versions.into();
             call::<TransactRequest>(s, user, json!({"database": "app", "checks": [request]})).expect(&context);
@@ -371,7 +370,7 @@ fn write_rules_and_watches_agree_with_the_model() {
             s.meanwhile(move |s| write(s, [change]));
         }
         let (query, mut held) = (model.condition(&mut random, 0, 3, false), BTreeMap::new());
-        let request = WatchV2Request::default().table("app/t0".into()).query(query.text()).existing(true);
+        let request = WatchRequest::default().table("app/t0".into()).query(query.text()).existing(true);
         for item in s.items_as_user(&person("ann"), request).unwrap() {
             match item.op.as_str() {
                 "truncate" => held.clear(),

@@ -1,18 +1,16 @@
-//! Tests of paths through references, and of the warnings for paths that do not fit the schema.
+//! Tests of paths through references, and of the refusal of paths that do not fit the schema.
 
 use super::teams::{ops, watch};
 use super::*;
-use sdk::Format;
 use std::time::Duration;
-use wire::error::reasons::UPGRADE_PENDING;
 
 fn closed(properties: Value) -> Value {
     json!({"properties": properties, "additionalProperties": false})
 }
 
-fn blog_schema(is_strict: bool) -> Value {
+fn blog_schema() -> Value {
     let (text, rule) = (json!({"type": "string"}), "post.deleted_at == null and post.author.name != 'Eve'");
-    json!({"strict": is_strict, "tables": {
+    json!({"tables": {
         "authors": {"schema": closed(json!({"name": text})), "indexes": [{"fields": ["name"]}]},
         "posts": {
             "schema": closed(json!({"author": text, "deleted_at": text, "likes": {"type": "integer"}})),
@@ -24,9 +22,9 @@ fn blog_schema(is_strict: bool) -> Value {
 }
 
 /// Ann has the post `p` with the comment 1, and the deleted post `q` with the comment 2.
-fn blog(is_strict: bool) -> Sandbox {
+fn blog() -> Sandbox {
     let s = Sandbox::new(service());
-    assert_eq!(set_schema(&s, blog_schema(is_strict)).unwrap().warnings, [""; 0]);
+    assert_eq!(set_schema(&s, blog_schema()).unwrap().warnings, [""; 0]);
     write(
         &s,
         [
@@ -45,9 +43,8 @@ fn delete_where(s: &Sandbox, table: &str, query: &str) -> Result<DeleteWhereResp
 }
 
 #[test]
-fn a_mistaken_read_gets_a_warning_or_in_a_strict_database_a_refusal() {
-    let (lenient, strict) = (blog(false), blog(true));
-    assert_eq!((describe(&lenient).strict, describe(&strict).strict), (false, true));
+fn a_mistaken_read_is_refused() {
+    let s = blog();
     for (endpoint, mut request, reason, words) in [
         ("Read", json!({"query": "deletedAt == null"}), BAD_QUERY, "no field deletedAt. Did you mean deleted_at?"),
         ("Read", json!({"query": "likes.x == 1", "offset": 5}), BAD_QUERY, "posts has no field likes.x"),
@@ -59,41 +56,47 @@ fn a_mistaken_read_gets_a_warning_or_in_a_strict_database_a_refusal() {
         ("Read", json!({"fields": ["author.name"]}), BAD_PATH, "Use expand"),
         ("Aggregate", json!({"field": "like"}), BAD_PATH, "field: posts has no field like"),
         ("Aggregate", json!({"group_by": ["autor.name"]}), BAD_PATH, "Did you mean author?"),
-        ("TryRule", json!({"rule": "likes == '1'", "records": [{}]}), BAD_RULE, "likes is a number"),
+        ("TryRule", json!({"rule": "likes == 'x'", "records": [{}]}), BAD_RULE, "not a number"),
     ] {
         request["table"] = "app/posts".into();
-        let reply = lenient.call_json(endpoint, request.clone()).unwrap();
-        assert!(reply["warnings"].to_string().contains(words), "{request}: {reply}");
-        refused(strict.call_json(endpoint, request), reason, words);
+        refused(s.call_json(endpoint, request), reason, words);
     }
-    let count = |query: &str| strict.call_json("Count", json!({"table": "app/posts", "query": query}));
+    let count = |query: &str| s.call_json("Count", json!({"table": "app/posts", "query": query}));
     assert_eq!(count("likes == '1' and author.name == 'Ann'").unwrap(), json!({"count": 1}));
     refused(count("author.name == Ann"), BAD_QUERY, "Put text in quotes");
     refused(count("count(comments) > 1"), BAD_QUERY, "Did you mean comments.post?");
 }
 
 #[test]
-fn an_end_user_gets_no_suggestions_and_no_warnings_about_a_closed_table() {
-    let s = blog(false);
-    let request = json!({"table": "app/posts", "query": "like == 1 or author.nmae == 1 or author.name == 1"});
-    let expected = ["query: posts has no field like"];
-    assert_eq!(call::<ReadV3Request>(&s, Some("bob"), request.clone()).unwrap().warnings, expected);
-    assert_eq!(watch(&s, "bob", request).unwrap()[0].warnings, expected);
+fn an_end_user_gets_no_suggestions_and_learns_nothing_about_a_closed_table() {
+    let s = blog();
+    let request = json!({"table": "app/posts", "query": "author.nmae == 1 or author.name == 1"});
+    assert_eq!(call::<ReadRequest>(&s, Some("bob"), request).unwrap(), ReadResponse::default());
+    let request = json!({"table": "app/posts", "query": "like == 1"});
+    let expected = "query: posts has no field like";
+    assert_eq!(call::<ReadRequest>(&s, Some("bob"), request.clone()).unwrap_err().detail, expected);
+    assert_eq!(watch(&s, "bob", request).unwrap_err().detail, expected);
 }
 
 #[test]
-fn a_mistaken_schema_gets_a_warning_or_if_it_is_strict_a_refusal() {
+fn a_mistaken_schema_is_refused() {
     let fields = json!({"is_admin": {"type": "boolean"}, "email": {}, "boss": {"type": "integer"}});
     for (mut table, words) in [
-        (json!({"fields": {"isAdmin": "server"}}), "fields.isAdmin: t has no field isAdmin. Did you mean is_admin?"),
-        (json!({"fields": {"made": "created_at"}}), "t has no field made, so writes will fail"),
+        (
+            json!({"fields": {"isAdmin": "server"}}),
+            "fields.isAdmin: t declares no field isAdmin. Did you mean is_admin?",
+        ),
+        (
+            json!({"schema": {"required": ["made"], "additionalProperties": false}}),
+            "no field made, so writes will fail",
+        ),
         (json!({"fields": {"email": "isAdmin == true"}}), "fields.email: t has no field isAdmin"),
         (json!({"rules": {"read": "deletedAt == null"}}), "rules.read: t has no field deletedAt"),
         (json!({"indexes": [{"fields": ["lower(Email)"], "unique": true}]}), "Did you mean email?"),
         (json!({"search": ["mail"]}), "search: t has no field mail"),
         (json!({"references": {"boss": "t"}}), "references.boss: is always text"),
         (json!({"references": {"email": "t"}, "indexes": [{"fields": ["email.boss"]}]}), "in its own table"),
-        (json!({"schema": {"properties": {"id": {"type": "integer"}}}}), "properties.id: is always text"),
+        (json!({"schema": {"properties": {"id": {"type": "boolean"}}}}), "properties.id: is always text"),
         (json!({"schema": {"properties": {"a": {"maxlength": 1}}}}), "Did you mean maxLength?"),
         (json!({"schema": {"properties": {"a": {"unique": true}}}}), "Use a unique index"),
         (json!({"schema": {"require": ["a"], "x-note": 1}}), "Did you mean required?"),
@@ -106,10 +109,7 @@ fn a_mistaken_schema_gets_a_warning_or_if_it_is_strict_a_refusal() {
             table["schema"] = closed(fields.clone());
         }
         let s = Sandbox::new(service());
-        let schema = |is_strict| json!({"strict": is_strict, "lookups": {"all": "t.email"}, "tables": {"t": table}});
-        refused(set_schema(&s, schema(true)), BAD_SCHEMA, words);
-        let warnings = set_schema(&s, schema(false)).unwrap().warnings;
-        assert!(warnings.len() == 1 && warnings[0].contains(words), "{table}: {warnings:?}");
+        refused(set_schema(&s, json!({"lookups": {"all": "t.email"}, "tables": {"t": table}})), BAD_SCHEMA, words);
     }
 }
 
@@ -122,17 +122,17 @@ fn names_are_found_behind_refs_alternatives_patterns_and_arrays() {
         "patternProperties": {"^x_": {}},
         "unevaluatedProperties": false,
     }}}));
-    let warnings = |query: &str| s.ask::<CountV3Request>(json!({"table": "app/t", "query": query})).unwrap().warnings;
+    let count = |query: &str| s.ask::<CountRequest>(json!({"table": "app/t", "query": query}));
     let valid = "lines.sku == 'jam' or any(lines, sku == 'jam') or one.sku == 'jam' or x_1 == 1 or free.a.b == 1";
-    assert_eq!(warnings(valid), [""; 0]);
+    assert_eq!(count(valid).unwrap().warnings, [""; 0]);
     for query in ["lines.sk == 1", "any(lines, id == 'a')", "one.sku > 1", "one.x == 1", "y_1 == 1", "lines == 'a'"] {
-        assert_eq!(warnings(query).len(), 1, "{query}");
+        assert!(count(query).unwrap_err().is(&BAD_QUERY), "{query}");
     }
 }
 
 #[test]
 fn delete_where_never_deletes_a_record_for_lacking_a_forbidden_field() {
-    let s = blog(false);
+    let s = blog();
     for (table, query) in [
         ("posts", "deletedAt == null"),
         ("posts", "likes > 5 or not exists(deletedAt)"),
@@ -142,8 +142,7 @@ fn delete_where_never_deletes_a_record_for_lacking_a_forbidden_field() {
     ] {
         refused(delete_where(&s, table, query), BAD_QUERY, "Did you mean deleted_at?");
     }
-    let harmless = delete_where(&s, "posts", "exists(legacy)").unwrap();
-    assert_eq!((harmless.deleted, harmless.warnings.len()), (0, 1));
+    refused(delete_where(&s, "posts", "exists(legacy)"), BAD_QUERY, "no field legacy");
     assert_eq!(delete_where(&s, "comments", "post.id == null").unwrap().deleted, 0);
     assert_eq!(delete_where(&s, "comments", "post.deleted_at < $now + 36500d").unwrap().deleted, 1);
     assert_eq!(delete_where(&s, "posts", "count(comments.post) == 0").unwrap().deleted, 1);
@@ -171,7 +170,7 @@ fn a_reference_cannot_be_removed_while_a_deletion_follows_it() {
 
 #[test]
 fn a_rule_sees_hidden_records_and_the_earlier_writes_of_its_transaction() {
-    let s = blog(true);
+    let s = blog();
     assert_eq!(visible(&s, Some(""), "comments"), "1");
     let search = json!({"table": "app/comments", "text": "nice", "query": "post.author == 'a'"});
     assert_eq!([None, Some("")].map(|user| call::<SearchRequest>(&s, user, search.clone()).unwrap().total), [2, 1]);
@@ -218,7 +217,7 @@ fn a_lookup_follows_references_and_keeps_their_tables() {
 
 #[test]
 fn a_watch_notices_related_changes_and_resumes_only_with_the_same_result() {
-    let s = blog(true);
+    let s = blog();
     s.meanwhile(|s| write(s, [update("posts", "q", json!({"likes": 5}))]));
     s.meanwhile(|s| write(s, [update("authors", "a", json!({"name": "Eve"}))]));
     s.meanwhile(|s| write(s, [update("authors", "a", json!({"name": "Ann"}))]));
@@ -235,7 +234,7 @@ fn a_watch_notices_related_changes_and_resumes_only_with_the_same_result() {
 
 #[test]
 fn rules_compare_two_fields_and_use_the_time() {
-    let s = with_schema(json!({"strict": true, "tables": {"t": {
+    let s = with_schema(json!({"tables": {"t": {
         "schema": {"required": ["spent", "budget"]},
         "fields": {"made": "created_at"},
         "rules": {"read": "made > $now - 1h", "create": "spent <= budget", "update": "$now-15m < made"},
@@ -248,20 +247,17 @@ fn rules_compare_two_fields_and_use_the_time() {
     }
     s.meanwhile(|s| s.advance(Duration::from_secs(3600)));
     assert_eq!(ops(&watch(&s, "ann", json!({"table": "app/t"})).unwrap()), "sync delete1");
-    let own_time = json!({"table": "app/t", "query": "made > $now", "params": {"now": "0"}});
-    assert_eq!(
-        [None, Some("ann")].map(|user| call::<CountV3Request>(&s, user, own_time.clone()).unwrap().count),
-        [1, 0]
-    );
+    let own_time = json!({"table": "app/t", "query": "made > $now", "params": {"now": "1969-01-01T00:00:00Z"}});
+    assert_eq!([None, Some("ann")].map(|user| call::<CountRequest>(&s, user, own_time.clone()).unwrap().count), [1, 0]);
 }
 
 #[test]
 fn expansions_nest_and_say_when_they_are_shortened() {
-    let s = blog(true);
+    let s = blog();
     let request = json!({"table": "app/comments", "id": "1", "expand": ["post.author", "post.comments.post"]});
     for (user, added, name) in [(None, 3..102, json!("Ann")), (Some("bob"), 102..103, Value::Null)] {
         write(&s, added.map(|n| create("comments", n, json!({"post": "p"}))));
-        let page = call::<ReadV3Request>(&s, user, request.clone()).unwrap();
+        let page = call::<ReadRequest>(&s, user, request.clone()).unwrap();
         let of_post = &page.records[0].0["_expand"]["post"]["_expand"];
         assert_eq!((&of_post["author"]["name"], of_post["comments.post"].as_array().unwrap().len()), (&name, 100));
         assert_eq!(of_post.get("_truncated"), user.map(|_| json!(["comments.post"])).as_ref());
@@ -284,7 +280,7 @@ fn orders_place_nulls_and_accents_and_totals_cover_text_and_decimals() {
         assert_eq!(ids(&s, json!({"orderBy": order, "limit": 2})), expected, "{order}");
     }
     s.refuses::<ReadRequest>(json!({"orderBy": "count(a.b)"}), BAD_ORDER, "database");
-    let [texts, numbers] = ["v", "n"].map(|field| s.ask::<AggregateV3Request>(json!({"field": field})).unwrap());
+    let [texts, numbers] = ["v", "n"].map(|field| s.ask::<AggregateRequest>(json!({"field": field})).unwrap());
     assert_eq!((texts.min_text.as_deref(), texts.max_text.as_deref()), (Some("Zoe"), Some("Émile")));
     assert_eq!((numbers.sum, numbers.max_text, texts.groups), (0.3, None, vec![]));
 }
@@ -312,22 +308,6 @@ fn a_page_that_is_filtered_through_a_reference_examines_one_page_of_rows() {
 }
 
 #[test]
-fn what_an_older_node_would_misread_waits_for_format_6() {
-    let s = blog(false);
-    s.set_format(Format::V5);
-    set_schema(&s, blog_schema(false)).unwrap();
-    assert_eq!(visible(&s, Some("bob"), "comments"), "1");
-    assert_eq!(ids(&s, json!({"table": "app/comments", "query": "text != 'a.b'"})), "12");
-    refused(set_schema(&s, blog_schema(true)), UPGRADE_PENDING, "strict");
-    for text in ["author.name == 'Ann'", "likes < likes", "deleted_at < $now", "count(comments.post) > 0"] {
-        for (endpoint, key) in [("Read", "query"), ("Count", "query"), ("DeleteWhere", "query"), ("SetRules", "read")] {
-            refused(s.call_json(endpoint, json!({"table": "app/posts", key: text})), UPGRADE_PENDING, "format 6");
-        }
-    }
-    refused(s.call_json("Read", json!({"orderBy": "n nulls last"})), UPGRADE_PENDING, "format 6");
-}
-
-#[test]
 fn a_rule_whose_value_lacks_its_quotes_or_dollar_sign_is_refused() {
     let s = Sandbox::new(service());
     for rule in ["owner == user", "role != admin"] {
@@ -336,9 +316,9 @@ fn a_rule_whose_value_lacks_its_quotes_or_dollar_sign_is_refused() {
 }
 
 #[test]
-fn a_misspelt_referring_table_gets_a_warning_without_a_json_schema() {
+fn a_misspelt_referring_table_is_refused_without_a_json_schema() {
     let s = with_tables(json!({"posts": {}, "comments": {"references": {"post": "posts"}}}));
-    let count = |query: &str| s.ask::<CountV3Request>(json!({"table": "app/posts", "query": query})).unwrap();
-    assert!(count("any(comment.post, likes > 1)").warnings.concat().contains("any(comments.post, …)"));
-    assert!(count("comment.text == 'x'").warnings.is_empty());
+    let count = |query: &str| s.ask::<CountRequest>(json!({"table": "app/posts", "query": query}));
+    refused(count("any(comment.post, likes > 1)"), BAD_QUERY, "any(comments.post, …)");
+    assert!(count("comment.text == 'x'").unwrap().warnings.is_empty());
 }

@@ -56,7 +56,8 @@ fn an_id_is_taken_while_records_that_no_cascade_reached_may_name_it() {
         found(&s, "ann").unwrap();
         write(&s, [create("tasks", "secret", json!({"team": "sales"}))]);
         if references != json!({}) {
-            set_schema(&s, json!({"tables": schema(None)["tables"]})).unwrap();
+            // Only a stored schema can have left out a table with references.
+            stored::replace_schema(&s, json!({"lookups": {}, "tables": schema(None)["tables"], "left_out": ["tasks"]}));
         }
         transact(&s, Some("ann"), &[delete("teams", "sales")]).unwrap();
         refused(found(&s, "bob"), ALREADY_EXISTS, "deleted record");
@@ -68,8 +69,8 @@ fn an_id_is_taken_while_records_that_no_cascade_reached_may_name_it() {
 }
 
 #[test]
-fn a_lookup_of_names_that_end_users_choose_gets_a_warning() {
-    for (lookup, fields, is_warned) in [
+fn a_lookup_of_names_that_end_users_choose_is_refused() {
+    for (lookup, fields, is_refused) in [
         ("teams.slug where owner == $user", json!({}), true),
         ("members.team.slug where user == $user", json!({"slug": "fixed"}), true),
         ("teams.slug where owner == $user", json!({"slug": "server"}), false),
@@ -80,7 +81,11 @@ fn a_lookup_of_names_that_end_users_choose_gets_a_warning() {
         let teams = json!({"rules": {"create": "true"}, "fields": fields, "indexes": indexes});
         let tables = json!({"teams": teams, "members": {"references": {"team": "teams cascade"}}});
         let reply = set_schema(&Sandbox::new(service()), json!({"lookups": {"mine": lookup}, "tables": tables}));
-        assert_eq!(reply.unwrap().warnings.concat().contains("changes its slug"), is_warned, "{lookup} {fields}");
+        assert_eq!(
+            reply.map(drop).map_err(|error| error.detail.contains("changes its slug")),
+            if is_refused { Err(true) } else { Ok(()) },
+            "{lookup} {fields}"
+        );
     }
 }
 

@@ -1,8 +1,6 @@
 //! Tests of `SetSchema`, of the ordinary table endpoints on a database's tables, and of operations on whole databases.
 
 use super::*;
-use sdk::Format;
-use wire::error::reasons::UPGRADE_PENDING;
 
 #[test]
 fn an_invalid_schema_is_refused_with_the_place_of_its_mistake() {
@@ -78,7 +76,7 @@ fn repeating_a_schema_changes_nothing_and_a_table_omitted_from_the_schema_keeps_
     assert!(set_schema(&s, json!({"tables": {"b": {}}})).unwrap().warnings[0].contains("tables.a"));
     assert_eq!((visible(&s, None, "a"), describe(&s).states[0].in_schema), ("1".into(), false));
     refused(transact(&s, None, &[delete("a", "1")]), NO_TABLE, "left out");
-    refused(call::<ReadV2Request>(&s, Some("ann"), json!({"table": "app/a"})), NOT_ALLOWED, "");
+    refused(call::<ReadRequest>(&s, Some("ann"), json!({"table": "app/a"})), NOT_ALLOWED, "");
     set_schema(&s, schema.clone()).unwrap();
     assert_eq!(visible(&s, Some("ann"), "a"), "1");
     s.ask::<DropTableRequest>(json!({"table": "app/a"})).unwrap();
@@ -118,7 +116,7 @@ fn table_endpoints_work_on_a_table_of_a_database_and_edit_its_schema() {
     refused(ask("Create", json!({"record": {"n": 2}})), FULL, "2 records");
     assert_eq!(ask("DescribeTable", json!({})).unwrap()["indexes"], json!([]));
     ask("Delete", json!({"id": "a"})).unwrap();
-    assert_eq!(s.items(WatchRequest { table: "app/t".into(), after: 2 }).unwrap()[0].op, "delete");
+    assert_eq!(s.items(WatchRequest::default().table("app/t".into()).after(2)).unwrap()[0].op, "delete");
     write(&s, [create("other", "o", json!({}))]);
     ask("Truncate", json!({})).unwrap();
     assert_eq!((&ask("Count", json!({})).unwrap()["count"], visible(&s, None, "other")), (&json!(0), "o".into()));
@@ -127,7 +125,7 @@ fn table_endpoints_work_on_a_table_of_a_database_and_edit_its_schema() {
 }
 
 #[test]
-fn databases_and_their_tables_are_not_created_on_first_use_or_before_format_5() {
+fn databases_and_their_tables_are_not_created_on_first_use() {
     let s = with_tables(json!({"t": {}}));
     let rows = s.row_count();
     for (table, reason) in
@@ -145,13 +143,6 @@ fn databases_and_their_tables_are_not_created_on_first_use_or_before_format_5() 
     }
     assert_eq!(s.row_count(), rows);
     refused(s.account("other").ask::<ReadRequest>(json!({"table": "app/t"})), NO_DATABASE, "");
-
-    let s = Sandbox::new(service());
-    s.set_format(Format::V4);
-    refused(set_schema(&s, json!({})), UPGRADE_PENDING, "");
-    s.refuses::<CreateRequest>(json!({"table": "app/t", "record": {"n": 1}}), BAD_TABLE, "invalid");
-    s.refuses::<DropTableRequest>(json!({"table": "app/t"}), BAD_TABLE, "invalid");
-    assert_eq!(s.row_count(), 0);
 }
 
 #[test]
@@ -197,16 +188,6 @@ fn versions_after_a_restore_are_higher_than_any_lost_version() {
     s.set_history(1_000_000);
     let versions = transact(&s, None, &[create("t", "b", json!({})), delete("t", "a")]).unwrap().versions;
     assert!(versions[0] > 1_000_000 && versions[1] == versions[0] + 1);
-}
-
-#[test]
-fn a_schema_warns_when_a_table_gets_a_new_topic() {
-    let s = with_tables(json!({"a": {}}));
-    for (topic, count) in [("orders", 1), ("orders", 0), ("payouts", 1), ("", 0)] {
-        let warnings = set_schema(&s, json!({"tables": {"a": {"topic": topic}}})).unwrap().warnings;
-        assert_eq!(warnings.len(), count, "{warnings:?}");
-        assert!(warnings.iter().all(|warning| warning.starts_with("tables.a.topic") && warning.contains(topic)));
-    }
 }
 
 #[test]

@@ -59,9 +59,9 @@ fn teams() -> Sandbox {
 fn found(s: &Sandbox, user: &str) -> (usize, i32, f64, i32) {
     let (user, table) = (Some(user), "app/tasks");
     (
-        call::<ReadV2Request>(s, user, json!({"table": table, "id": "1"})).unwrap().records.len(),
-        call::<CountV2Request>(s, user, json!({"table": table})).unwrap().count,
-        call::<AggregateV3Request>(s, user, json!({"table": table, "field": "points"})).unwrap().sum,
+        call::<ReadRequest>(s, user, json!({"table": table, "id": "1"})).unwrap().records.len(),
+        call::<CountRequest>(s, user, json!({"table": table})).unwrap().count,
+        call::<AggregateRequest>(s, user, json!({"table": table, "field": "points"})).unwrap().sum,
         call::<SearchRequest>(s, user, json!({"table": table, "text": "plan"})).unwrap().total,
     )
 }
@@ -86,14 +86,11 @@ fn try_rule_gives_the_result_that_the_user_would_get() {
     let request = json!({"table": table, "rule": rule, "user": "zoe", "email": "Zoe@example.com", "records": tasks});
     assert_eq!(tried(request).unwrap(), [false, true]);
 
-    // Only the rules of a database are strict about types.
-    let ask = |table: &str, rule: &str| tried(json!({"table": table, "rule": rule, "records": [{"n": 18}]}));
-    assert_eq!([ask("app/tasks", "n == '18'").unwrap(), ask("notes", "n == '18'").unwrap()], [[false], [true]]);
-    for table in ["app/tasks", "notes"] {
-        assert_eq!(ask(table, " ").unwrap(), [false]);
-        refused(ask(table, "team in $unknown"), BAD_RULE, "rule");
-    }
-    refused(ask("app/missing", "true"), NO_TABLE, "missing");
+    // A rule converts no constant unless the field's type is declared.
+    let ask = |rule: &str| tried(json!({"table": table, "rule": rule, "records": [{"n": 18}]}));
+    assert_eq!([ask("n == '18'").unwrap(), ask("n == 18").unwrap(), ask(" ").unwrap()], [[false], [true], [false]]);
+    refused(ask("team in $unknown"), BAD_RULE, "rule");
+    refused(tried(json!({"table": "app/missing", "rule": "true", "records": [{}]})), NO_TABLE, "missing");
 }
 
 #[test]
@@ -117,8 +114,8 @@ fn an_editor_cannot_make_himself_the_owner() {
         "writes[0]",
     );
     refused(attempt(&[update("tasks", "1", json!({"team": "e"}))]), NOT_ALLOWED, "");
-    let released = json!({"table": "app/members", "id": "bob", "record": {"role": "owner"}, "upsert": true});
-    refused(call::<UpdateRequest>(&s, Some("bob"), released), PROTECTED_FIELD, "role");
+    let promotion = json!({"table": "app/members", "id": "bob", "record": {"role": "owner"}, "upsert": true});
+    refused(call::<UpdateRequest>(&s, Some("bob"), promotion), PROTECTED_FIELD, "role");
     transact(&s, Some("ann"), &[update("members", "bob", json!({"role": "owner"}))]).unwrap();
 }
 
@@ -156,11 +153,11 @@ fn a_member_loses_access_as_soon_as_their_removal_commits() {
     refused(transact(&s, Some("bob"), &[edit]), NOT_ALLOWED, "");
 }
 
-pub fn watch(s: &Sandbox, user: &str, request: Value) -> Result<Vec<ChangeV2>> {
-    s.items_as_user(&person(user), serde_json::from_value::<WatchV2Request>(request).unwrap())
+pub fn watch(s: &Sandbox, user: &str, request: Value) -> Result<Vec<Change>> {
+    s.items_as_user(&person(user), serde_json::from_value::<WatchRequest>(request).unwrap())
 }
 
-pub fn ops(items: &[ChangeV2]) -> String {
+pub fn ops(items: &[Change]) -> String {
     items.iter().map(|item| format!("{}{}", item.op, item.id)).collect::<Vec<_>>().join(" ")
 }
 
@@ -198,9 +195,9 @@ fn a_watch_ends_when_its_database_is_dropped_even_if_it_is_created_again() {
         s.ask::<DropDatabaseRequest>(json!({"database": "app"})).unwrap();
         set_schema(s, schema()).unwrap();
     });
-    let request = WatchV2Request::default().table("app/tasks".into()).existing(true);
+    let request = WatchRequest::default().table("app/tasks".into()).existing(true);
     assert_eq!(ops(&s.items(request).unwrap()), "truncate create1 create2 sync truncate");
-    refused(s.items(WatchV2Request::default().table("app/typo".into())), NO_TABLE, "app/typo");
+    refused(s.items(WatchRequest::default().table("app/typo".into())), NO_TABLE, "app/typo");
 }
 
 #[test]
@@ -209,7 +206,7 @@ fn expand_follows_references_both_ways_under_each_read_rule() {
     write(&s, [create("invites", "i", json!({"team": "a"}))]);
     let expanded = |user, table: &str, id: &str, expand: Value| {
         let request = json!({"table": table, "id": id, "expand": expand, "fields": ["id"]});
-        call::<ReadV2Request>(&s, user, request).map(|page| page.records[0].0["_expand"].clone())
+        call::<ReadRequest>(&s, user, request).map(|page| page.records[0].0["_expand"].clone())
     };
     let team = json!({"team": {"id": "a", "name": "a", "founder": "ann"}});
     assert_eq!(expanded(Some("bob"), "app/tasks", "1", json!(["team"])).unwrap(), team);
@@ -233,8 +230,8 @@ fn an_end_user_cannot_tell_what_is_missing_from_what_is_forbidden() {
         let (user, (database, name)) = (Some("bob"), table.split_once('/').unwrap());
         let checks = json!([{"table": name, "id": "x"}]);
         [
-            call::<ReadV2Request>(&s, user, json!({"table": table})).unwrap_err(),
-            call::<CountV2Request>(&s, user, json!({"table": table})).unwrap_err(),
+            call::<ReadRequest>(&s, user, json!({"table": table})).unwrap_err(),
+            call::<CountRequest>(&s, user, json!({"table": table})).unwrap_err(),
             call::<SearchRequest>(&s, user, json!({"table": table, "text": "x"})).unwrap_err(),
             call::<CreateRequest>(&s, user, json!({"table": table, "record": {"n": 1}})).unwrap_err(),
             call::<DeleteRequest>(&s, user, json!({"table": table, "id": "x"})).unwrap_err(),
@@ -272,7 +269,7 @@ fn a_read_refuses_a_lookup_with_too_many_values_and_a_write_does_not() {
     write(&s, (0..2001).map(|n| create("teams", n, json!({"founder": "bob"}))));
     s.ask::<SetRulesRequest>(json!({"table": "app/tasks", "read": "team in $founded", "create": "team in $founded"}))
         .unwrap();
-    refused(call::<ReadV2Request>(&s, Some("bob"), json!({"table": "app/tasks"})), LOOKUP_TOO_LARGE, "");
+    refused(call::<ReadRequest>(&s, Some("bob"), json!({"table": "app/tasks"})), LOOKUP_TOO_LARGE, "");
     transact(&s, Some("bob"), &[create("tasks", "t", json!({"team": "2000"}))]).unwrap();
 }
 
@@ -292,7 +289,10 @@ fn a_retry_returns_its_first_reply_even_after_the_member_is_removed() {
         let cx = s.cx().under(id);
         let mut calls = std::pin::pin!(async {
             let first = database::submit::user_transact(cx.clone(), person("bob"), transaction.clone()).await?;
-            Ok::<_, sdk::Error>((first, user_writes::create(cx.clone(), person("bob"), single.clone()).await?))
+            Ok::<_, sdk::Error>((
+                first,
+                internals::handlers::writes::create(cx.clone(), Some(person("bob")), single.clone()).await?,
+            ))
         });
         loop {
             if let Poll::Ready(replies) = calls.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
@@ -318,7 +318,7 @@ fn checks_of_a_large_hidden_record_do_not_reveal_that_it_exists() {
 
 #[test]
 fn setting_rules_returns_only_the_warnings_about_the_rules_of_that_table() {
-    let read = "titel == 'a' and $user.email in $invited and members.id == $user and members.role == 'owner'";
+    let read = "title == 'a' and $user.email in $invited and members.id == $user and members.role == 'owner'";
     let properties = json!({"title": {"type": "string", "format": "uri"}, "members": {}});
     let table = json!({"schema": {"properties": properties}, "rules": {"read": read}});
     let lookups = json!({"invited": "invites.email where sender == $user"});
@@ -326,7 +326,7 @@ fn setting_rules_returns_only_the_warnings_about_the_rules_of_that_table() {
     let schema = json!({"lookups": lookups, "tables": {"a": table, "ab": table, "invites": {}}});
     let mut expected = set_schema(&s, schema).unwrap().warnings;
     expected.retain(|warning| warning.starts_with("tables.a.rules"));
-    for part in ["titel", "several comparisons", "lower case"] {
+    for part in ["several comparisons", "lower case"] {
         assert!(expected.concat().contains(part), "{part}: {expected:?}");
     }
     let warnings = |read| s.ask::<SetRulesRequest>(json!({"table": "app/a", "read": read})).unwrap().warnings;

@@ -3,7 +3,8 @@
 use super::*;
 
 fn shop() -> Sandbox {
-    let stock = json!({"schema": {"properties": {"left": {"type": "integer", "minimum": 0}}}, "topic": "changes"});
+    let schema = json!({"properties": {"left": {"type": "integer", "minimum": 0}}, "additionalProperties": true});
+    let stock = json!({"schema": schema, "topic": "changes"});
     let s = with_tables(json!({"stock": stock, "orders": {"references": {"item": "stock"}}}));
     write(&s, [create("stock", "jam", json!({"left": 5}))]);
     s
@@ -139,7 +140,7 @@ fn a_transaction_over_a_limit_reports_that_limit_and_writes_nothing() {
     refused(s.ask::<TransactRequest>(scan), TRANSACTION_TOO_LARGE, "2000 rows");
     refused(transact(&s, None, &[update("teams", "a", json!({"more": "x".repeat(10 << 10)}))]), BAD_RECORD, "larger");
     let expand = json!({"table": "app/tasks", "expand": ["team.tasks.team.team"]});
-    refused(s.ask::<ReadV2Request>(expand), EXPANSION_TOO_LARGE, "limit");
+    refused(s.ask::<ReadRequest>(expand), EXPANSION_TOO_LARGE, "limit");
     assert_eq!(describe(&s), before);
     write(&s, [delete("tasks", "0")]);
     write(&s, [delete("teams", "a")]);
@@ -201,8 +202,10 @@ fn protected_fields_can_be_set_only_as_the_schema_allows() {
     assert!(updated["seen"].as_str() > created["seen"].as_str() && updated["made"] == created["made"]);
     let blind = json!({"op": "update", "table": "t", "id": "1", "increment": {"n": 1}});
     refused(transact(&s, Some("ann"), &[blind]), NOT_ALLOWED, "");
-    let imported = json!({"id": "2", "paid": true, "by": "joe", "made": "1999", "seen": "2000"});
-    write(&s, [create("t", "2", imported.clone())]);
+    let imported =
+        json!({"id": "2", "paid": true, "by": "joe", "made": "1999-01-01T00:00:00Z", "seen": "2000-01-01T00:00:00Z"});
+    let import = json!({"database": "app", "writes": [create("t", "2", imported.clone())], "keep_stamps": true});
+    s.ask::<TransactRequest>(import).unwrap();
     assert_eq!(records(&s, None, "t")[1], imported);
 }
 

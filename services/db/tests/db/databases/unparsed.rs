@@ -8,9 +8,7 @@ use service_db::internals::record::document::Document;
 use service_db::internals::unparsed::{self, bodies};
 use wire::coerce::Coercer;
 use wire::endpoint::{decode, encode};
-use wire::extension::Versions;
-use wire::unknown::Strictness;
-use wire::{Format, exact};
+use wire::exact;
 
 const NAMES: &[&str] = &["owner", "owner", r"\u006fwner", "a", "id", "", "é", r#"\"owner"#, r"a\\", "$commons:integer"];
 const SCALARS: &str = r#""ann" "ann" "\u0061nn" "bob" "" "1" "a\"" "\\" "\",\"owner\":\"ann" "}]" "😀\n\/" null true 1
@@ -42,9 +40,8 @@ fn a_request_that_is_encoded_from_its_text_has_the_bytes_of_the_general_conversi
         ("Read", r#"{"table":"t","limit":10,"orderBy":"a","fields":["a"],"params":@}"#),
     ];
     for (name, form) in forms {
-        let versions = Versions::of(table.iter().find(|endpoint| endpoint.name == name).unwrap(), &table);
-        let chosen = if versions.released().reads { versions.newest() } else { versions.released() };
-        let (own, schema) = (&service.run(chosen.name).unwrap().0, Coercer::of(&(chosen.request)()));
+        let (declared, own) =
+            (table.iter().find(|endpoint| endpoint.name == name).unwrap(), &service.run(name).unwrap().0);
         let slip =
             (0..300_usize, 0..2_usize, select(&["", ",", "\"", "\\", "}", "]", "[", ":", " ", "0", "+", "\u{a0}"][..]));
         proptest!(|(record in odd_object(), (at, removed, inserted) in slip)| {
@@ -54,12 +51,10 @@ fn a_request_that_is_encoded_from_its_text_has_the_bytes_of_the_general_conversi
             }
             if let Some(direct) = (own.text.request)(&text) {
                 let mut request = exact::parse(&text).unwrap();
-                exact::restrict(&mut request, &schema, Format::V6);
-                versions.unknown_fields(&request, Strictness::Strict).unwrap();
-                match versions.select(request, Format::V6) {
-                    Ok((_, general)) => prop_assert_eq!(direct, general),
-                    Err(error) => prop_assert_eq!(own.check(&direct).unwrap_err().detail, error.detail),
-                }
+                exact::restrict(&mut request, declared.request_schema());
+                let general = declared.read_json(request).unwrap();
+                prop_assert_eq!(own.check(&direct), declared.check(&general));
+                prop_assert_eq!(direct, general);
                 understood.set(understood.get() + 1);
             }
         });
@@ -69,10 +64,9 @@ fn a_request_that_is_encoded_from_its_text_has_the_bytes_of_the_general_conversi
 
 #[test]
 fn pages_of_odd_records_are_those_that_parsing_every_record_gives() {
-    let (s, service) = (Sandbox::new(service()), service());
-    let (declared, own) = (Endpoint::of::<ReadV3Request>(), &service.run("ReadV3").unwrap().0);
+    let (s, service) = (holding(0, json!([])), service());
+    let (declared, own) = (Endpoint::of::<ReadRequest>(), &service.run("Read").unwrap().0);
     let schema = Coercer::of(&(declared.response)());
-    set_rules(&s, "true");
     let queries = [
         "",
         "owner == 'ann'",
@@ -86,16 +80,16 @@ fn pages_of_odd_records_are_those_that_parsing_every_record_gives() {
         let mut stored = vec![];
         for (id, text) in ["ann", "bob", "a\"", "\\", "1", "é"].into_iter().zip(records) {
             let (data, record) = (exact::parse_object(&text).unwrap(), bodies::ObjectText(text));
-            if s.call(unparsed::Create::from(bodies::Create { table: String::new(), record, id: id.into() })).is_ok() {
+            if s.call(unparsed::Create::from(bodies::Create { record, id: id.into(), ..Default::default() })).is_ok() {
                 stored.push((id, data));
             }
         }
         for (text, fields) in queries.iter().flat_map(|text| [(text, vec![]), (text, vec!["a".to_string()])]) {
-            let query = query::parse("", text, &Default::default()).unwrap();
+            let query = query::parse(text, &Default::default()).unwrap();
             let all = stored.iter().map(|(id, data)| Document { id: (*id).into(), data: data.clone() });
             let shown = all.filter(|it| query::matches(&query, it)).map(|it| exact::print(it.shown(&fields).to_string()));
-            let request = ReadV3Request::default().query(text.to_string()).fields(fields.clone());
-            let page = s.call(unparsed::ReadV3::from(request)).unwrap();
+            let request = ReadRequest::default().query(text.to_string()).fields(fields.clone());
+            let page = s.call(unparsed::Read::from(request)).unwrap();
             prop_assert_eq!(&page.body.records, &shown.collect::<Vec<_>>());
             let ends = [("", vec![]), ("c", vec![]), ("", vec!["w".to_string()])];
             let (cursor, warnings) = ends[(text.len() + fields.len()) % 3].clone();
@@ -113,7 +107,7 @@ fn read_both_ways(
     user: Option<&str>,
     request: Value,
 ) -> (Result<bodies::Page>, bool) {
-    let body = (Endpoint::of::<ReadV3Request>().request_from_json)(request.clone()).unwrap();
+    let body = (Endpoint::of::<ReadRequest>().request_from_json)(request.clone()).unwrap();
     let (_, query) = (service.shortcuts()[0].rewrite)(user.map(person).as_ref(), &body).unwrap();
     let attempt = s.call(decode::<service_db::internals::inner::BeginReadRequest>(&query).unwrap());
     let is_unfinished = attempt.as_ref().is_ok_and(|attempt| attempt.is_unfinished);
@@ -121,7 +115,7 @@ fn read_both_ways(
         true => s.call(decode::<unparsed::FinishRead>(&attempt.body.0).unwrap()),
         false => decode(&attempt.body.0),
     });
-    let [direct, general] = [direct, call::<unparsed::ReadV3>(s, user, request.clone())]
+    let [direct, general] = [direct, call::<unparsed::Read>(s, user, request.clone())]
         .map(|answer| answer.map(|page| page.body).map_err(service_support_common::inner::as_own));
     assert_eq!(direct, general, "{user:?} reads {request}");
     (direct, is_unfinished)
@@ -225,7 +219,7 @@ fn a_read_by_id_without_the_handler_shows_and_hides_what_the_handler_does() {
 fn a_binary_request_whose_record_is_not_an_object_writes_nothing() {
     let s = with_tables(json!({"t": {}}));
     for text in ["", "[]", r#"{"a":1},{"b":2}"#, r#"{"a":x}"#] {
-        let (record, write) = (bodies::ObjectText(text.into()), bodies::TableWrite::default().table("t".into()));
+        let (record, write) = (bodies::ObjectText(text.into()), bodies::Write::default().table("t".into()));
         let create = bodies::Create { record: record.clone(), ..Default::default() };
         refused(s.call(unparsed::Create::from(create)), wire::error::reasons::BAD_BODY, "cannot decode");
         let both = bodies::Transact::default().database("app".into()).writes(vec![write.clone(), write.record(record)]);
@@ -235,13 +229,18 @@ fn a_binary_request_whose_record_is_not_an_object_writes_nothing() {
 }
 
 #[test]
-fn an_empty_id_is_left_to_the_edition() {
-    let (sandbox, service) = (Sandbox::new(service()), service());
-    assert_eq!((service.run("ReadV3").unwrap().0.text.request)(r#"{"id":""}"#), None);
-    for (edition, refusal) in [(2026, None), (2027, Some("bad_id"))] {
-        let schema = serde_json::json!({"database": "d", "edition": edition, "tables": {"t": {}}});
-        sandbox.call_json("SetSchema", schema).unwrap();
-        let read = sandbox.call_json("Read", serde_json::json!({"table": "d/t", "id": ""}));
-        assert_eq!(read.err().map(|error| error.reason).as_deref(), refusal);
+fn an_empty_target_is_left_to_the_general_conversion_which_refuses_it() {
+    let (sandbox, service) = (with_tables(json!({"t": {}})), service());
+    assert_eq!((service.run("Read").unwrap().0.text.request)(r#"{"id":""}"#), None);
+    for table in ["app/t", "default"] {
+        refused(sandbox.call_json("Read", json!({"table": table, "id": ""})), BAD_ID, "empty");
     }
+}
+
+#[test]
+fn the_reply_of_create_is_printed_as_the_general_conversion_prints_it() {
+    let (declared, service) = (Endpoint::of::<CreateRequest>(), service());
+    let bytes = encode(&CreateResponse::default().id("a\"".into()).version(7)).unwrap();
+    let general = Coercer::of(&(declared.response)()).render((declared.response_to_json)(&bytes).unwrap());
+    assert_eq!((service.run("Create").unwrap().0.text.reply)(&bytes), Some(general.to_string()));
 }

@@ -1,15 +1,14 @@
 //! Vectors that writes give to a table.
 
 use super::*;
-use sdk::Format;
 
 fn declared() -> Value {
     json!({"vector": {"field": "v", "dimensions": 2}})
 }
 
-pub fn near(sandbox: &Sandbox, user: Option<&str>, mut request: Value) -> Result<SearchV2Response> {
+pub fn near(sandbox: &Sandbox, user: Option<&str>, mut request: Value) -> Result<SearchResponse> {
     request["table"] = "app/t".into();
-    call::<SearchV2Request>(sandbox, user, request)
+    call::<SearchRequest>(sandbox, user, request)
 }
 
 /// Returns the concatenated ids of the records that a search finds.
@@ -34,30 +33,25 @@ fn get(sandbox: &Sandbox, id: &str, fields: Value) -> Value {
 fn a_vector_is_found_at_once_and_is_returned_only_on_request() {
     let mut table = declared();
     table["schema"] = json!({"properties": {"name": {"type": "string"}}, "additionalProperties": false});
-    for edition in [2026, 2027] {
-        let sandbox = with_schema(json!({"edition": edition, "strict": true, "tables": {"t": table}}));
-        write(
-            &sandbox,
-            [create("t", "a", json!({"name": "A", "v": [0.1, 0]})), create("t", "b", json!({"v": [3, 4]}))],
-        );
-        let page = near(&sandbox, None, json!({"near": [0, 2]})).unwrap();
-        assert_eq!((page.scores, page.total, page.waiting), (vec![0.8, 0.0], 2, 0));
-        assert_eq!(Value::from(page.records[1].0.clone()), json!({"name": "A", "id": "a"}));
-        assert_eq!(get(&sandbox, "a", json!([])), json!({"name": "A", "id": "a"}));
-        assert_eq!(get(&sandbox, "a", json!(["v"])), json!({"id": "a", "v": [0.1, 0.0]}));
-        let page = near(&sandbox, None, json!({"near": [0, 2], "fields": ["v"], "limit": 1})).unwrap();
-        assert_eq!(page.records[0].0["v"], json!([3.0, 4.0]));
-        let exported = sandbox.ask::<ExportDatabaseRequest>(json!({"database": "app"})).unwrap();
-        assert_eq!(exported.records[1].0["v"], json!([3.0, 4.0]));
+    let sandbox = with_schema(json!({"tables": {"t": table}}));
+    write(&sandbox, [create("t", "a", json!({"name": "A", "v": [0.1, 0]})), create("t", "b", json!({"v": [3, 4]}))]);
+    let page = near(&sandbox, None, json!({"near": [0, 2]})).unwrap();
+    assert_eq!((page.scores, page.total, page.waiting), (vec![0.8, 0.0], 2, 0));
+    assert_eq!(Value::from(page.records[1].0.clone()), json!({"name": "A", "id": "a"}));
+    assert_eq!(get(&sandbox, "a", json!([])), json!({"name": "A", "id": "a"}));
+    assert_eq!(get(&sandbox, "a", json!(["v"])), json!({"id": "a", "v": [0.1, 0.0]}));
+    let page = near(&sandbox, None, json!({"near": [0, 2], "fields": ["v"], "limit": 1})).unwrap();
+    assert_eq!(page.records[0].0["v"], json!([3.0, 4.0]));
+    let exported = sandbox.ask::<ExportDatabaseRequest>(json!({"database": "app"})).unwrap();
+    assert_eq!(exported.records[1].0["v"], json!([3.0, 4.0]));
 
-        write(&sandbox, [update("t", "a", json!({"name": "kept"}))]);
-        assert_eq!(found(&sandbox, None, json!([1, 0])), "ab");
-        write(&sandbox, [update("t", "a", json!({"v": null}))]);
-        assert_eq!(found(&sandbox, None, json!([1, 0])), "b");
-        write(&sandbox, [json!({"op": "update", "table": "t", "id": "b", "unset": ["v"]})]);
-        assert_eq!(status(&sandbox).count, 0);
-        refused(near(&sandbox, None, json!({"near": [1, 0], "query": "exists(v)"})), BAD_QUERY, "only `near`");
-    }
+    write(&sandbox, [update("t", "a", json!({"name": "kept"}))]);
+    assert_eq!(found(&sandbox, None, json!([1, 0])), "ab");
+    write(&sandbox, [update("t", "a", json!({"v": null}))]);
+    assert_eq!(found(&sandbox, None, json!([1, 0])), "b");
+    write(&sandbox, [json!({"op": "update", "table": "t", "id": "b", "unset": ["v"]})]);
+    assert_eq!(status(&sandbox).count, 0);
+    refused(near(&sandbox, None, json!({"near": [1, 0], "query": "exists(v)"})), BAD_QUERY, "only `near`");
 }
 
 #[test]
@@ -79,8 +73,7 @@ fn bad_vectors_searches_and_declarations_are_refused() {
     refused(near(&sandbox, None, json!({"near": [1, 0], "text": "a"})), BAD_VECTOR, "combined");
     refused(near(&sandbox, None, json!({"near": [1, 0], "cursor": "00"})), BAD_CURSOR, "one page");
     refused(near(&with_tables(json!({"t": {}})), None, json!({"near": [1, 0]})), NO_SEARCH, "declare `vector`");
-    let released = sandbox.ask::<SearchRequest>(json!({"table": "app/t"})).unwrap_err();
-    refused(near(&sandbox, None, json!({})), wire::error::reasons::BAD_FIELD, &released.detail);
+    refused(near(&sandbox, None, json!({})), wire::error::reasons::BAD_FIELD, "text: must not be empty");
 
     for (table, words) in [
         (json!({"vector": {"field": "v"}}), "dimensions = 384"),
@@ -95,11 +88,8 @@ fn bad_vectors_searches_and_declarations_are_refused() {
             "not declared as text",
         ),
     ] {
-        refused(set_schema(&sandbox, json!({"strict": true, "tables": {"t": table}})), BAD_SCHEMA, words);
+        refused(set_schema(&sandbox, json!({"tables": {"t": table}})), BAD_SCHEMA, words);
     }
-    let older = Sandbox::new(service());
-    older.set_format(Format::V6);
-    refused(set_schema(&older, json!({"tables": {"t": declared()}})), wire::error::reasons::UPGRADE_PENDING, "vector");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! The types of a table's fields, compiled from its definition.
 //!
-//! Queries, SQL, imports and generated code all read these types, so that they agree about times, ids and defaults. The
-//! types say what a definition declares. The edition of the database decides which of that is enforced.
+//! Queries, SQL, imports and generated code all read these types, so that they agree about times, ids and defaults.
 
+mod change;
 mod field;
 mod json_schema;
 

@@ -146,7 +146,7 @@ impl<'a> Batch<'a, '_> {
         resolve(table, &mut given)?;
         let held = part::record(&tx.read_section(&table.name), &id)?;
         let old = held.as_ref().map(|held| stored::object(&held.json)).transpose()?;
-        let write = TableWrite::default().record(given.set);
+        let write = Write::default().record(given.set);
         let mut new = fields::requested(table, old.as_ref(), &write)?;
         if held.is_none() {
             fields::stamp(table, None, &write.record.0, &mut new, None, tx.now());

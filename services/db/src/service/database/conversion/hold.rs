@@ -4,12 +4,11 @@
 
 use super::state::{self, Conversion};
 use crate::service::database::catalog;
-use sdk::Format;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use std::time::Duration;
 
-/// When a conversion of a held table last took a step. Written since format 7.
+/// When a conversion of a held table last took a step.
 pub static LAST_STEP: Row<Time> = Row::new("conversion_last_step");
 
 /// The lock of a killed push expires after the same time.
@@ -32,7 +31,7 @@ impl Hold {
     }
 
     fn is_interrupted(&self, rows: &impl Read) -> bool {
-        notes_steps(rows) && self.last_step.is_none_or(|time| time.plus(INTERRUPTED_AFTER) <= rows.now())
+        self.last_step.is_none_or(|time| time.plus(INTERRUPTED_AFTER) <= rows.now())
     }
 
     /// Names the table, the migration and the remedy.
@@ -49,17 +48,8 @@ impl Hold {
     }
 }
 
-/// Until this is true, no push counts as interrupted, so older nodes get no report of [`Measure::ClosedTables`].
-fn notes_steps(rows: &impl Read) -> bool {
-    // Gate: the detection of interrupted pushes.
-    rows.is_active(Format::V7)
-}
-
 /// Notes that a conversion of the table in this section has taken a step.
 pub fn note_step(section: &mut Tx, running: &[Conversion]) -> Result<()> {
-    if !notes_steps(section) {
-        return Ok(());
-    }
     let now = section.now();
     if running.iter().any(Conversion::holds) { section.put(&LAST_STEP, &now) } else { section.delete(&LAST_STEP) }
 }

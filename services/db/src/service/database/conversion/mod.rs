@@ -50,7 +50,7 @@ const ERRORS: &[sdk::Reason] = &[
     NOT_UNIQUE,
     MISSING_REFERENCE,
     FULL,
-    wire::edition::BAD_EDITION,
+    sdk::screen::BAD_RELEASE,
 ];
 
 /// Adds the rows and endpoints of conversions to the service.

@@ -11,7 +11,6 @@ pub static OLDEST: Row<BTreeMap<String, u64>> = Row::new("oldest_releases");
 const PROJECTS_MAX: usize = 32;
 
 pub fn admit(section: &mut Tx, release: &str) -> Result<()> {
-    wire::Edition::E2027.check_format(|format| section.is_active(format))?;
     let Release { project, number } = Release::parse(release)?;
     let mut oldest = section.get_or_default(&OLDEST)?;
     oldest.insert(project, number);

@@ -1,4 +1,4 @@
-//! The rows of a table's conversions. They lie in the table's section, and are written since format 6.
+//! The rows of a table's conversions. They lie in the table's section.
 //!
 //! The *position* of a record is the version at which it was created.
 

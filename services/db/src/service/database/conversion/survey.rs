@@ -23,7 +23,7 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
                 data.entry("id").or_insert_with(|| (view.now().0 / 1000).max(1).into());
             }
             table.ids_as_text(&mut data);
-            let write = TableWrite::default().record(JsonObject(data));
+            let write = Write::default().record(JsonObject(data));
             data = fields::requested(table, None, &write)?;
             fields::stamp(table, None, &write.record.0, &mut data, None, view.now());
         }

@@ -14,24 +14,23 @@
 //! [`Access`]. When that changes, the stream starts again with `truncate` and the records that are visible now. With
 //! `existing` the digest also covers the form of the records, so a renamed, backfilled or dropped field does the same.
 //!
-//! A watcher sleeps in a [`Subscription`], and reads only the changes that may concern it. Before format 6 it reads all.
+//! A watcher sleeps in a [`Subscription`], and reads only the changes that may concern it.
 
 mod rerun;
 
 use super::feed;
 use super::held::split_form;
-use super::log::SYNC_AFTER;
-use super::subscription::{Subscription, WAIT};
+use super::subscription::Subscription;
 use crate::api::{inner::*, *};
-use crate::service::access::rules::{self, hide_table};
-use crate::service::query::merge;
+use crate::service::access;
+use crate::service::query::{asked, merge};
 use crate::service::record::stored;
 use crate::service::table::history::RENEW_AFTER;
 use crate::service::table::kind::{Kind, Target};
 use crate::service::table::rules::RULE_CHANGE;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
-use sdk::{Closed, EndUser, Format};
+use sdk::{Closed, EndUser};
 use service_support_common::inner::{as_own, call};
 use service_support_common::test_limits::Limit;
 
@@ -59,8 +58,8 @@ impl From<Error> for Stop {
 
 struct Watcher {
     cx: Cx,
-    out: Sink<ChangeV2>,
-    req: WatchV2Request,
+    out: Sink<Change>,
+    req: WatchRequest,
     /// The end user, or `None` for an ordinary token.
     user: Option<EndUser>,
     target: Target,
@@ -82,19 +81,11 @@ struct Watcher {
     warnings: Vec<String>,
 }
 
-pub async fn watch(cx: Cx, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
-    watch_as(cx, None, req, out).await
-}
-
-pub async fn user_watch(cx: Cx, user: EndUser, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
-    watch_as(cx, Some(user), req, out).await
-}
-
-async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
-    rules::check_asked(&cx, &req.table, "", &req.query, &req.params.0, user.as_ref())?;
+pub async fn watch(cx: Cx, user: Option<EndUser>, req: WatchRequest, out: Sink<Change>) -> Result<()> {
+    let target = access::table(user.as_ref(), req.table.clone())?;
+    asked::check(target.kind, &req.query, &req.params.0, user.as_ref().map(|user| &*user.id))?;
     let (position, sent, renew_at) = ((req.after > 0).then_some(req.after), req.after, cx.node_context().now());
     let (table, table_id) = (String::new(), String::new());
-    let target = Target::resolve(&cx, req.table.clone())?;
     let mut watcher = Watcher {
         cx,
         out,
@@ -136,8 +127,7 @@ impl Watcher {
         }
     }
 
-    /// Returns whether the request uses only the options of the first version of `Watch`, whose callers expect only
-    /// change items.
+    /// Returns whether the caller only follows the change log, and therefore gets no items but its changes.
     fn is_plain(&self) -> bool {
         self.user.is_none() && self.req.query.is_empty() && !self.req.records && !self.req.existing
     }
@@ -148,15 +138,10 @@ impl Watcher {
             return Ok(());
         }
         let lookup = AwaitRequest { table: self.req.table.clone() };
-        self.table = match self.user {
-            Some(_) => self.target.clone().find(&self.cx).await.map_err(hide_table)?,
-            None => call(&self.cx, lookup.clone()).await?.table,
-        };
+        self.table = call(&self.cx, lookup.clone()).await?.table;
         self.table_id = self.table.clone();
         let is_other_table = self.table.is_empty() || !["", self.table.as_str()].contains(&self.req.table_id.as_str());
         if is_other_table && self.position.take().is_some() && !self.req.existing {
-            // To an end user, a table without a read rule must look like a table that does not exist.
-            self.filter(None).await?;
             return Err(CHANGES_GONE
                 .because("after: this version belongs to a table that no longer has this name")
                 .into());
@@ -179,11 +164,10 @@ impl Watcher {
         let (query, params) = (self.req.query.clone(), self.req.params.clone());
         AccessRequest {
             table: self.table.clone(),
-            reader: self.user.as_ref().map(rules::database_reader),
+            reader: self.user.as_ref().map(access::reader),
             query,
             params,
-            // Gate: the form of records in a watch's digest.
-            with_form: self.req.existing && self.cx.is_active(Format::V7),
+            with_form: self.req.existing,
         }
     }
 
@@ -191,17 +175,12 @@ impl Watcher {
     async fn filter(&mut self, access: Option<Access>) -> Result<Filter> {
         let mut bindings = Bindings::default().params(self.req.params.clone());
         let opened = if let Some(Access { version, digest, .. }) = access {
-            bindings.reader = self.user.as_ref().map(rules::database_reader);
+            bindings.reader = self.user.as_ref().map(access::reader);
             self.adopt(&digest)?;
             bindings.access = digest;
             version
         } else {
-            let inspected = match self.table.as_str() {
-                "" => Inspected::default(),
-                table => call(&self.cx, InspectRequest { table: table.into() }).await?,
-            };
-            bindings.reader = rules::reader(self.user.as_ref(), inspected.rules)?;
-            inspected.version
+            call(&self.cx, InspectRequest { table: self.table.clone() }).await?.version
         };
         let records = self.req.records || self.req.existing;
         Ok(Filter { query: self.req.query.clone(), bindings, records, opened })
@@ -247,46 +226,28 @@ impl Watcher {
         }
         let filter = self.filter(access).await?;
         let needs_history = self.user.is_none() && feed::needs_records(&filter);
-        let reads_all = rules::reads_all(filter.bindings.reader.as_ref())?;
         self.retain_if(needs_history).await;
         if self.position.is_none() {
             self.start(&filter).await?;
         }
         let after = *self.position.get_or_insert(filter.opened);
         let mut request = FeedRequest { table: self.table.clone(), after, filter, within: vec![] };
-        let mut subscription = self.subscribe();
+        let mut subscription = Subscription::new(&self.cx, &self.table);
         // Read the first changes before the stream goes live, so that an expired version fails the call itself.
-        let mut feed = match &mut subscription {
-            Some(subscription) => self.next_changes(subscription, &mut request).await?,
-            None => call(&self.cx, request.clone()).await?,
-        };
+        let mut feed = self.next_changes(&mut subscription, &mut request).await?;
         self.out.live();
-        let nothing = Feed::default();
         loop {
             self.ask_other_parts(&mut feed, &request.filter).await?;
             let mut effects = feed.effects.into_iter();
             for change in feed.changes {
                 request.after = change.version;
-                if let Some(item) = item(change, effects.next(), reads_all)? {
+                if let Some(item) = item(change, effects.next(), self.user.is_none())? {
                     self.send(item).await?;
                 }
                 self.position = Some(request.after);
             }
-            if let Some(subscription) = &mut subscription {
-                feed = self.next_changes(subscription, &mut request).await?;
-                continue;
-            }
-            if request.after - self.sent >= SYNC_AFTER && !self.is_plain() {
-                self.mark(request.after, "sync").await?;
-            }
-            self.retain_if(needs_history).await;
-            let next = self.cx.follow_for(request.clone(), &nothing, WAIT);
-            feed = self.out.unless_closed(next).await??.unwrap_or_default();
+            feed = self.next_changes(&mut subscription, &mut request).await?;
         }
-    }
-
-    fn subscribe(&self) -> Option<Subscription> {
-        self.cx.is_active(Format::V6).then(|| Subscription::new(&self.cx, &self.table))
     }
 
     /// Returns the next changes that may concern this watcher, and meanwhile keeps its client's position recent. It
@@ -336,7 +297,7 @@ impl Watcher {
                 self.mark(0, "truncate").await?;
             }
             for (key, Hit { id, version, json, .. }) in page.hits {
-                let item = ChangeV2::default().op("create".into()).id(id).record_version(version);
+                let item = Change::default().op("create".into()).id(id).record_version(version);
                 self.send(item.record(JsonObject(stored::object(&json)?))).await?;
                 step.after = key;
             }
@@ -373,10 +334,10 @@ impl Watcher {
     }
 
     async fn mark(&mut self, version: i64, op: &str) -> Result<(), Stop> {
-        self.send(ChangeV2::default().version(version).op(op.into())).await
+        self.send(Change::default().version(version).op(op.into())).await
     }
 
-    async fn send(&mut self, item: ChangeV2) -> Result<(), Stop> {
+    async fn send(&mut self, item: Change) -> Result<(), Stop> {
         self.sent = item.version;
         let item = item.warnings(std::mem::take(&mut self.warnings));
         Ok(self.out.send(item.table_id(self.table_id.clone())).await?)
@@ -394,11 +355,11 @@ fn is_dropped(error: &Error) -> bool {
 
 /// Converts a change to the item that the watcher receives, if any. `effect` is `None` if the watcher sees every
 /// change.
-fn item(Logged { version, op, id }: Logged, effect: Option<Effect>, reads_all: bool) -> Result<Option<ChangeV2>> {
+fn item(Logged { version, op, id }: Logged, effect: Option<Effect>, reads_all: bool) -> Result<Option<Change>> {
     if op == RULE_CHANGE {
         return Ok(None);
     }
-    let item = ChangeV2::default().version(version).id(id);
+    let item = Change::default().version(version).id(id);
     let Some(effect) = effect.filter(|_| op != "truncate") else { return Ok(Some(item.op(op))) };
     let op = match (effect.before, effect.after) {
         (_, None) | (Some(false), Some(false)) => return Ok(None),

@@ -5,7 +5,7 @@
 use super::{PAGE_ROWS, Stop, Watcher, is_replaced};
 use crate::api::{inner::*, *};
 use crate::service::live::held::{self, Held};
-use crate::service::live::subscription::{TICK, WAIT};
+use crate::service::live::subscription::{Subscription, WAIT};
 use crate::service::query::merge;
 use crate::service::record::stored;
 use sdk::prelude::*;
@@ -36,23 +36,15 @@ impl Watcher {
         let bindings = Bindings::default().params(request.params.clone()).reader(request.reader.clone());
         let filter = Filter::default().query(request.query.clone()).bindings(bindings.clone());
         let queries = [InterestsRequest::default().table(self.table.clone()).filter(filter)];
-        let mut subscription = self.subscribe();
-        if let Some(subscription) = &mut subscription {
-            subscription.cover(&queries).await?;
-        }
+        let mut subscription = Subscription::new(&self.cx, &self.table);
+        subscription.cover(&queries).await?;
         let bindings = bindings.access(access.digest.clone());
         let mut held = self.first_result(&access, &bindings).await?;
         self.out.live();
         loop {
-            if let Some(subscription) = &mut subscription {
-                self.out.unless_closed(subscription.changed()).await??;
-                subscription.cover(&queries).await?;
-                access = call(&self.cx, request.clone()).await?;
-            } else {
-                let next = self.cx.follow_for(request.clone(), &access, if access.uses_time { TICK } else { WAIT });
-                let Some(next) = self.out.unless_closed(next).await?? else { continue };
-                access = next;
-            }
+            self.out.unless_closed(subscription.changed()).await??;
+            subscription.cover(&queries).await?;
+            access = call(&self.cx, request.clone()).await?;
             let examined = self.run_query(&mut held, &bindings, Sends::Changes(access.version)).await?;
             // tidy: sleep because a large query on a busy table would otherwise run without a break
             self.out.unless_closed(self.cx.sleep((PAUSE_PER_ROW * examined).min(WAIT))).await?;
@@ -97,7 +89,7 @@ impl Watcher {
             }
             for (key, Hit { id, version, json, .. }) in page.hits {
                 if let Some(op) = held.put(&id, version).filter(|_| sends != Sends::Nothing) {
-                    let mut item = ChangeV2::default().version(position).op(op.into()).id(id.clone());
+                    let mut item = Change::default().version(position).op(op.into()).id(id.clone());
                     if !keys_only {
                         item = item.record(JsonObject(stored::object(&json)?)).record_version(version);
                     }
@@ -114,7 +106,7 @@ impl Watcher {
         for id in held.others(&found) {
             held.remove(&id);
             self.table_id = held.table_id();
-            self.send(ChangeV2::default().version(position).op("delete".into()).id(id)).await?;
+            self.send(Change::default().version(position).op("delete".into()).id(id)).await?;
         }
         Ok(examined)
     }

@@ -5,11 +5,10 @@ mod simulation;
 
 use super::*;
 use node::{Node, Stream};
-use sdk::Format;
 use std::time::Duration;
 
-fn watch(table: &str, query: &str) -> WatchV2Request {
-    WatchV2Request::default().table(table.into()).query(query.into()).existing(true)
+fn watch(table: &str, query: &str) -> WatchRequest {
+    WatchRequest::default().table(table.into()).query(query.into()).existing(true)
 }
 
 /// Returns a database whose tasks have this read rule. The user `N` has founded the team `N` and is its only member.
@@ -30,7 +29,7 @@ fn teams(rule: &str, count: usize) -> Sandbox {
 
 /// Opens a stream for each user, and discards its first items.
 fn watching(s: &Sandbox, users: usize, query: &str) -> (Node, Vec<Stream>) {
-    let (node, request) = (Node::new(s, Format::V6), watch("app/tasks", query));
+    let (node, request) = (Node::new(s, true), watch("app/tasks", query));
     let mut streams: Vec<_> = (0..users).map(|user| node.open(Some(&user.to_string()), &request)).collect();
     node.run(&mut streams);
     streams.iter_mut().for_each(|stream| stream.items.clear());

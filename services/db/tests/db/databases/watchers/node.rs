@@ -15,8 +15,8 @@ use wire::endpoint::{decode, encode};
 pub struct Node {
     sandbox: Sandbox,
     service: Arc<sdk::Service>,
-    /// The format that the streams see. Before format 6 they do not use the index.
-    format: Format,
+    /// Whether changes have their fingerprints. Without them, the index gives every change to every watcher.
+    is_indexed: bool,
     resources: Resources,
     waiting: Arc<Mutex<Vec<futures::channel::oneshot::Sender<()>>>>,
     calls: Arc<AtomicUsize>,
@@ -36,7 +36,7 @@ pub struct Stream {
     output: RawItems,
     /// Whether the client has stopped reading.
     pub is_stalled: bool,
-    pub items: Vec<ChangeV2>,
+    pub items: Vec<Change>,
     pub end: Option<Result<()>>,
 }
 
@@ -58,12 +58,12 @@ impl Stream {
 }
 
 impl Node {
-    pub fn new(sandbox: &Sandbox, format: Format) -> Node {
+    pub fn new(sandbox: &Sandbox, is_indexed: bool) -> Node {
         let (resources, waiting, calls) = Default::default();
-        Node { sandbox: sandbox.clone(), service: Arc::new(service()), format, resources, waiting, calls }
+        Node { sandbox: sandbox.clone(), service: Arc::new(service()), is_indexed, resources, waiting, calls }
     }
 
-    pub fn open(&self, user: Option<&str>, request: &WatchV2Request) -> Stream {
+    pub fn open(&self, user: Option<&str>, request: &WatchRequest) -> Stream {
         let (entry, body) = (self.service.user_entry("Watch").unwrap(), encode(request).unwrap());
         let (name, body) = match user {
             Some(user) => (entry.internal.name, (entry.wrap)(person(user), &body).unwrap()),
@@ -111,10 +111,16 @@ async fn pause() {
 impl Caller for Node {
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
         self.calls.fetch_add(1, Relaxed);
+        let hides_keys = !self.is_indexed && endpoint.name == "Fingerprints";
         let reply = Caller::call(&self.sandbox, endpoint, body);
-        Box::pin(async {
+        Box::pin(async move {
             pause().await;
-            reply.await
+            if !hides_keys {
+                return reply.await;
+            }
+            let mut reply: inner::Fingerprints = decode(&reply.await?)?;
+            reply.logs.iter_mut().flatten().flatten().for_each(|change| change.keys = None);
+            Ok(encode(&reply)?.into())
         })
     }
 
@@ -151,8 +157,8 @@ impl Caller for Node {
 }
 
 impl NodeServices for Node {
-    fn active_format(&self) -> Format {
-        self.format
+    fn active_format(&self) -> sdk::Format {
+        NodeServices::active_format(&self.sandbox)
     }
 
     fn resources(&self) -> Resources {

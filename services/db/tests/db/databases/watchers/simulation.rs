@@ -4,18 +4,18 @@ use super::super::path_model::{Random, TABLES, random_database, seeds};
 use super::*;
 use std::collections::BTreeMap;
 
-type Watch = (Option<&'static str>, WatchV2Request);
+type Watch = (Option<&'static str>, WatchRequest);
 
 /// The same watches on one of the two nodes, and the records that their clients hold.
 struct Side {
     node: Node,
     streams: Vec<Stream>,
-    held: Vec<BTreeMap<String, ChangeV2>>,
+    held: Vec<BTreeMap<String, Change>>,
 }
 
 impl Side {
     /// Applies and returns a stream's new items, except for each `sync` that only keeps its position recent.
-    fn take(&mut self, at: usize) -> Vec<ChangeV2> {
+    fn take(&mut self, at: usize) -> Vec<Change> {
         let (mut items, held) = (std::mem::take(&mut self.streams[at].items), &mut self.held[at]);
         let mut is_starting = false;
         items.retain(|item| std::mem::replace(&mut is_starting, item.version == 0) || item.op != "sync");
@@ -24,7 +24,7 @@ impl Side {
                 "truncate" => held.clear(),
                 "delete" => drop(held.remove(&item.id)),
                 "sync" => {}
-                _ => drop(held.insert(item.id.clone(), ChangeV2::default().record(item.record.clone()))),
+                _ => drop(held.insert(item.id.clone(), Change::default().record(item.record.clone()))),
             }
         }
         items
@@ -34,8 +34,8 @@ impl Side {
 /// In most rounds the streams run between the writes, and their items must be equal. In the others they race with the
 /// writes, and their clients must end up with equal records. Returns the number of items that were compared.
 fn compare(s: &Sandbox, seed: u64, mut watches: Vec<Watch>, mut change: impl FnMut(&mut Random)) -> usize {
-    let mut sides = [Format::V5, Format::V6].map(|format| {
-        let node = Node::new(s, format);
+    let mut sides = [false, true].map(|is_indexed| {
+        let node = Node::new(s, is_indexed);
         let streams = watches.iter().map(|(user, request)| node.open(*user, request)).collect();
         Side { node, streams, held: vec![BTreeMap::new(); watches.len()] }
     });
@@ -60,6 +60,10 @@ fn compare(s: &Sandbox, seed: u64, mut watches: Vec<Watch>, mut change: impl FnM
             let [expected, items] = sides.each_mut().map(|side| side.take(at));
             assert_eq!(sides[1].held[at], sides[0].held[at], "{context}");
             assert_eq!(sides[1].streams[at].end, sides[0].streams[at].end, "{context}");
+            let current = json!({"table": request.table, "query": request.query, "limit": 1000});
+            let current = call::<ReadRequest>(s, *user, current).unwrap().records;
+            let mut held = sides[1].held[at].values();
+            assert!(held.len() == current.len() && held.all(|item| current.contains(&item.record)), "{context}");
             // A truncation deletes the history, so a stream that resumes from before it has to start again, unless the
             // index still knows the earlier changes.
             let is_spared = expected.first().is_some_and(|item| item.version == 0)
@@ -77,7 +81,7 @@ fn compare(s: &Sandbox, seed: u64, mut watches: Vec<Watch>, mut change: impl FnM
     compared
 }
 
-fn last_id(items: &[ChangeV2]) -> Option<&str> {
+fn last_id(items: &[Change]) -> Option<&str> {
     items.last().map(|item| &*item.table_id)
 }
 
@@ -101,7 +105,6 @@ fn indexed_watchers_agree_on_random_rules_and_queries_through_references() {
 }
 
 const USERS: [&str; 3] = ["ann", "bob", "eve"];
-/// The first four suit a standalone table too.
 const RULES: [&str; 10] = [
     "owner == $user",
     "true",
@@ -137,7 +140,7 @@ const QUERIES: [&str; 20] = [
     "(owner == 'bob' and v == 1) or team == '0'",
 ];
 
-fn random_change(s: &Sandbox, table: &str, rules: &[&str], random: &mut Random) {
+fn random_change(s: &Sandbox, table: &str, random: &mut Random) {
     let values = json!([1, 1.0, "1", true, null, "ab", "Ab", "Äb", ["a", 1], {"w": 1}, [{"w": 1}], [{"w": "ab"}]]);
     let (id, team, user) = (random.below(5).to_string(), random.below(3).to_string(), random.pick(&USERS));
     let put = |table: &str, id: &str, record: Value| {
@@ -145,7 +148,7 @@ fn random_change(s: &Sandbox, table: &str, rules: &[&str], random: &mut Random) 
     };
     let done = match random.below(30) {
         0 => s.ask::<TruncateRequest>(json!({"table": table})).map(drop),
-        1 | 2 => s.ask::<SetRulesRequest>(json!({"table": table, "read": random.pick(rules)})).map(drop),
+        1 | 2 => s.ask::<SetRulesRequest>(json!({"table": "app/tasks", "read": random.pick(&RULES)})).map(drop),
         3..=5 => s.ask::<DeleteRequest>(json!({"table": table, "id": id})).map(drop),
         6 => s.ask::<DeleteRequest>(json!({"table": "app/members", "id": id})).map(drop),
         7..=10 => put("app/members", &id, json!({"team": team, "user": user})),
@@ -164,15 +167,15 @@ fn random_change(s: &Sandbox, table: &str, rules: &[&str], random: &mut Random) 
 fn indexed_watchers_agree_on_all_kinds_of_values_rules_and_changes() {
     let mut compared = 0;
     for seed in seeds(6) {
-        let (table, rules) = if seed % 3 == 0 { ("tasks", &RULES[..4]) } else { ("app/tasks", &RULES[..]) };
+        let is_standalone = seed % 3 == 0;
+        let table = if is_standalone { "tasks" } else { "app/tasks" };
         let (s, mut random) = (teams("true", 3), Random(seed));
-        s.ask::<SetRulesRequest>(json!({"table": table, "read": random.pick(rules)})).unwrap();
-        if seed % 6 == 3 {
-            s.ask::<ConfigureTableRequest>(json!({"table": table, "split_rows": 2})).unwrap();
-        }
+        s.ask::<SetRulesRequest>(json!({"table": "app/tasks", "read": random.pick(&RULES)})).unwrap();
+        let split_rows = if seed % 6 == 3 { 2 } else { 0 };
+        s.ask::<ConfigureTableRequest>(json!({"table": table, "split_rows": split_rows})).unwrap();
         let users = [Some("ann"), Some("ann"), Some("bob"), Some("eve"), Some(""), None, None, None];
-        let watches = users.map(|user| (user, watch(table, random.pick(&QUERIES))));
-        compared += compare(&s, seed, watches.into(), |random| random_change(&s, table, rules, random));
+        let watches = users.map(|user| (user.filter(|_| !is_standalone), watch(table, random.pick(&QUERIES))));
+        compared += compare(&s, seed, watches.into(), |random| random_change(&s, table, random));
     }
     assert!(compared > 200, "{compared}");
 }

@@ -1,4 +1,4 @@
-//! The internal requests that format 4 added: for parameters, rules, live queries and search.
+//! The internal requests of queries, live queries and search.
 
 use super::*;
 
@@ -10,7 +10,7 @@ const OP: Bound = Bound::bytes(0, 16);
 pub const CHANGES_AT_ONCE: usize = 256;
 
 api_types! {
-    /// Works like [`StepRequest`] for a query that has parameters, a read rule or search words.
+    /// Runs one step of a query, which reads a bounded number of rows in one part of a table.
     pub struct BoundStepRequest {
         /// The step to take.
         pub step: StepRequest,
@@ -34,24 +34,20 @@ api_types! {
         /// In a database, the digest of the [`Access`] that a watcher expects. It is empty for other readers.
         #[schemars(transform = KEY.on())]
         pub access: String,
-        /// Whether the query applies beside an id in every edition, as it does in `Get`.
-        pub joins_id_and_query: bool,
-        /// Whether the request's `order` has reversed a direction that its `orderBy` stated.
-        pub has_two_directions: bool,
     }
 
-    /// An end user who reads a table.
+    /// An end user who reads or writes a database's table.
     pub struct Reader {
         /// The user's id, or empty if the caller is not signed in.
         #[schemars(transform = USER.on())]
         pub user: String,
-        /// The table's read rule. If it is empty, the step loads the rule itself, as it always does in a database.
+        /// This is always empty. It keeps its position because the payload hashes of stored writes include it.
         #[schemars(transform = QUERY.on())]
-        pub rule: String,
-        /// In a database, the user's email address if they have proved that they own it, or else empty.
+        pub reserved: String,
+        /// The user's email address if they have proved that they own it, or else empty.
         #[schemars(transform = USER.on())]
         pub email: String,
-        /// In a transaction, the caller's IP address. It needs format 7.
+        /// In a transaction, the caller's IP address.
         #[schemars(transform = USER.on())]
         pub ip: String,
     }
@@ -78,90 +74,6 @@ api_types! {
         pub rules: Rules,
         /// The name of the search index, or empty if there is none.
         pub search: String,
-    }
-
-    /// Replaces the rules of a table.
-    pub struct StoreRulesRequest {
-        /// The id of the table.
-        #[schemars(transform = KEY.on())]
-        pub table: String,
-        /// The validated rules.
-        pub rules: Rules,
-    }
-
-    /// Checks an end user's writes against the rules and applies them.
-    pub struct UserCommitRequest {
-        /// The id of the table.
-        #[schemars(transform = KEY.on())]
-        pub table: String,
-        /// The user's id, or empty if the caller is not signed in.
-        #[schemars(transform = USER.on())]
-        pub user: String,
-        /// The validated writes. A write without an id gets a new one.
-        #[schemars(transform = WRITES.on())]
-        pub writes: Vec<Write>,
-        /// The results of the rule checks for writes to records that are stored outside the table's first part.
-        #[schemars(transform = SOME.on())]
-        pub verdicts: Vec<Verdict>,
-        /// The rules against which `verdicts` were checked.
-        pub judged_by: Rules,
-    }
-
-    /// Works like `UserCommit` for deletions only, and also runs when the disk is full.
-    pub struct UserEraseRequest {
-        /// The deletion.
-        pub commit: UserCommitRequest,
-    }
-
-    /// The result of an end user's writes.
-    pub struct UserCommitted {
-        /// The writes that were made. Nothing is written if `remote` lists any records.
-        pub done: BatchResponse,
-        /// The affected records that are stored in other parts of the table. Those parts must check the writes against
-        /// the rules before anything is written.
-        pub remote: Vec<RemoteRecords>,
-        /// The rules against which those parts must check the writes.
-        pub rules: Rules,
-    }
-
-    /// Records that are stored in a part of the table other than the first.
-    pub struct RemoteRecords {
-        /// The key of the part.
-        pub part: String,
-        /// The ids of the records.
-        pub ids: Vec<String>,
-    }
-
-    /// Asks one part of a table whether the rules allow an end user's writes to the records that it stores.
-    ///
-    /// It is a command, whose reply is stored, so that a retried handler gets the same answer.
-    pub struct JudgeRequest {
-        /// The key of the part.
-        #[schemars(transform = KEY.on())]
-        pub part: String,
-        /// The user's id, or empty if the caller is not signed in.
-        #[schemars(transform = USER.on())]
-        pub user: String,
-        /// The rules of the table.
-        pub rules: Rules,
-        /// The writes to check.
-        #[schemars(transform = SOME.on())]
-        pub writes: Vec<Write>,
-    }
-
-    /// The results of the rule checks in one part of a table.
-    pub struct Judged {
-        /// One result for each write to a record that this part stores.
-        pub verdicts: Vec<Verdict>,
-    }
-
-    /// Whether the rules allow the write to one version of a record.
-    pub struct Verdict {
-        /// The version of the record. No other record of the table has it.
-        #[schemars(transform = VERSION.on())]
-        pub version: i64,
-        /// Whether the write is allowed.
-        pub allowed: bool,
     }
 
     /// Makes a table keep the records that its writes replace, because it has a watcher.
@@ -218,7 +130,7 @@ api_types! {
         pub after: i64,
         /// What the watcher wants to see.
         pub filter: Filter,
-        /// If there are any, only the changes in these ascending ranges are read. They are set since format 6.
+        /// If there are any, only the changes in these ascending ranges are read.
         #[schemars(transform = CHANGES.on())]
         pub within: Vec<VersionRange>,
     }
