@@ -12,7 +12,7 @@ impl Service {
     /// node then writes each call to the audit log, with its caller and its time.
     ///
     /// `target` names the collection, as in `table=orders`. It returns `None` for a request that affects only single
-    /// items, which is not logged. An extension of the endpoint needs a declaration of its own.
+    /// items, which is not logged.
     pub fn audited<R: Request>(mut self, target: fn(R) -> Option<String>) -> Service {
         self.audited.push((R::ENDPOINT, Arc::new(move |body| target(decode(body).ok()?))));
         self

@@ -13,7 +13,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::Endpoint;
 use wire::endpoint::kind;
-use wire::failed_at::FailedAt;
 
 /// The work that [`Cx::spawn`] passes to the runtime.
 #[doc(hidden)]
@@ -161,8 +160,8 @@ impl Cx {
     fn call_encoded(&self, endpoint: Endpoint, body: Result<Vec<u8>>) -> impl Future<Output = Result<Bytes>> + use<> {
         let is_internal = endpoint.internal;
         let begun = body.map(|body| self.caller.call(endpoint, body.into()));
-        // Only the error of an internal endpoint keeps its `FailedAt`, so that the service's handler can pass it on.
-        async move { begun?.await.map_err(|error| if is_internal { error } else { FailedAt::strip(error) }) }
+        // Only the error of an internal endpoint keeps its details, so that the service's handler can pass it on.
+        async move { begun?.await.map_err(|error| if is_internal { error } else { error.without_details() }) }
     }
 
     /// Waits until the messages that this service has sent to itself so far are delivered. It gives up after a short

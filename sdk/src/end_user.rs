@@ -5,7 +5,7 @@
 //! is told who the user is and decides what they may do. An endpoint without such a function is closed to end users.
 
 use crate::runtime::Run;
-use crate::{Cx, Endpoint, Format, Reason, Request, Result, Service, Sink};
+use crate::{Cx, Endpoint, Reason, Request, Result, Service, Sink};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -42,8 +42,7 @@ wire::api_types! {
         /// The email address in lower case if the user has proved that it is theirs, and empty otherwise. Grant access
         /// by this field. `verified` is weaker, because whoever opens the link in a verification email sets it.
         pub proved_email: String,
-        /// The IP address that the call comes from. It is empty before format 7. A retry may have another, so use it
-        /// only for rate limits.
+        /// The IP address that the call comes from. A retry may have another, so use it only for rate limits.
         #[doc(hidden)]
         pub ip: String,
         /// Whether the session may only be used to set up a required second factor. Only `user` gets such calls.
@@ -55,9 +54,7 @@ wire::api_types! {
         /// The part of the access token that the service gave to [`access_token`].
         pub credential: String,
         /// Takes the place of `credential` for a user whom the node has already authenticated. It asks only whether their
-        /// session is still open, and needs format 7.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        #[schemars(skip)]
+        /// session is still open.
         pub known: Option<EndUser>,
     }
 
@@ -86,7 +83,6 @@ impl Request for UsesAddressRequest {
     const ENDPOINT: &'static str = "UsesAddress";
     const INTERNAL: bool = true;
     const READS: bool = true;
-    const SINCE: Format = Format::V4;
 }
 
 impl Request for AuthenticateRequest {
@@ -97,7 +93,6 @@ impl Request for AuthenticateRequest {
     const INTERNAL: bool = true;
     const SENSITIVE: bool = true;
     const READS: bool = true;
-    const SINCE: Format = Format::V4;
 }
 
 impl EndUser {
@@ -145,7 +140,7 @@ pub enum Audience {
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct UserEntry {
-    /// The public endpoint or, if it has newer versions (extensions), the version whose request the function takes.
+    /// The public endpoint, whose request the function takes.
     pub public: Endpoint,
     /// The internal endpoint that runs the function. Its replies are those of `public`.
     pub internal: Endpoint,
@@ -171,9 +166,9 @@ impl<R: Request> Request for UserCall<R> {
     const FREES: bool = R::FREES;
     const READS: bool = R::READS;
     const BODY_BYTES_MAX: usize = R::BODY_BYTES_MAX + USER_BYTES_MAX;
-    const SINCE: Format = Format::V4;
     // The permissions on the public endpoint's line must not apply to one whose request says who the user is.
     const TABLE_PROPERTIES: &'static [Property] = R::TABLE_PROPERTIES;
+    const SINCE: crate::Format = R::SINCE;
 }
 
 impl UserEntry {
@@ -207,8 +202,7 @@ impl Service {
     /// Opens an endpoint of any kind except a stream to end users, whose calls run `f` in place of the endpoint's own
     /// function. `f` acts with all rights of the account, so it must check that the user may do what they ask for.
     ///
-    /// Register the endpoint first. If it has extensions, the newest one needs a function, which also serves the
-    /// versions that have none of their own.
+    /// Register the endpoint first.
     pub fn user_handler<R, F, Fut>(self, audience: Audience, f: F) -> Service
     where
         R: Request,
@@ -246,29 +240,20 @@ impl Service {
         let name = entry.public.name;
         assert!(self.run(name).is_some_and(|(known, _)| !known.internal), "register the public endpoint {name} first");
         let is_new = self.user_entries.iter().all(|known| known.public.name != name);
-        assert!(is_new, "{} is opened to end users twice", entry.public.public_name());
+        assert!(is_new, "{name} is opened to end users twice");
         self.user_entries.push(entry.clone());
         self.add(entry.internal, run)
     }
 
-    /// Returns the end-user registration of the endpoint with this public name, or `None` if the endpoint is closed to
+    /// Returns the end-user registration of the endpoint with this name, or `None` if the endpoint is closed to
     /// end users.
     pub fn user_entry(&self, name: &str) -> Option<&UserEntry> {
-        let versions = self.user_entries.iter().filter(|entry| entry.public.public_name() == name);
-        versions.max_by_key(|entry| entry.public.since)
-    }
-
-    /// Returns the registration that serves one version of an endpoint: the oldest that has all its fields.
-    #[doc(hidden)]
-    pub fn user_entry_of(&self, called: &Endpoint) -> Option<&UserEntry> {
-        let name = called.public_name();
-        let fits = |entry: &&UserEntry| entry.public.public_name() == name && entry.public.since >= called.since;
-        self.user_entries.iter().filter(fits).min_by_key(|entry| entry.public.since).or_else(|| self.user_entry(name))
+        self.user_entries.iter().find(|entry| entry.public.name == name)
     }
 }
 
 /// Returns the error for an end user's call of an endpoint that is closed to them.
 pub fn closed(endpoint: &Endpoint) -> crate::Error {
-    let name = format!("{}.{}", endpoint.service, endpoint.public_name());
+    let name = format!("{}.{}", endpoint.service, endpoint.name);
     CLOSED.refuse(format!("{name} is closed to end users: call it from your server or a function"))
 }

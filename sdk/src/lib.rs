@@ -6,7 +6,7 @@
 //! The SDK deliberately has no runtime, and no way to name a row of another entity or account.
 
 // `Tx`, `Read`, `Table`, `Cx`, `Service` and `runtime` name each other, and services see them as one interface.
-// tidy: cycle because the released signatures of these modules refer to each other
+// tidy: cycle because the signatures of these modules refer to each other
 
 mod audit;
 pub mod blob;
@@ -19,6 +19,8 @@ pub mod fetch;
 mod index;
 mod job;
 mod listing;
+#[doc(hidden)]
+pub mod migration;
 pub mod names;
 mod node_context;
 mod owner;
@@ -26,8 +28,6 @@ pub mod provider;
 pub mod public;
 mod read;
 mod reconcile;
-mod released;
-mod renamed;
 mod resources;
 #[doc(hidden)]
 pub mod restore;
@@ -68,8 +68,6 @@ pub use listing::{CurveIndex, Listing, Nearest};
 pub use node_context::{NodeContext, Stamp};
 pub use owner::Owner;
 pub use read::{Read, View};
-#[allow(deprecated)]
-pub use renamed::Here;
 pub use resources::Resources;
 pub use sandbox::{Message, Recording, Sandbox};
 pub use scan::Scan;
@@ -91,8 +89,6 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The items that a service's `api.rs` and `commands.rs` usually need.
 pub mod prelude {
-    #[allow(deprecated)]
-    pub use crate::Here;
     pub use crate::{
         Bytes, Cx, Error, Index, Job, Json, JsonObject, Listing, NodeContext, Read, Reason, Result, Row, Service, Sink,
         Table, Time, Tx, UnixSecs, View, api_types, endpoints,

@@ -295,6 +295,3 @@ fn to_name<N: Names>(claimant: &str, name: &str, claim: &str, word: NameWord) ->
 fn to_claimant<N: Names>(claimant: &str, name: &str, claim: &str, word: ClaimWord) -> ClaimRequest<N> {
     ClaimRequest { claimant: claimant.into(), name: name.into(), claim: claim.into(), word, of: PhantomData }
 }
-
-#[deprecated(note = "renamed to `Ack`")]
-pub type Heard = Ack;

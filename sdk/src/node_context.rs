@@ -26,7 +26,7 @@ pub trait NodeServices: Send + Sync {
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
     /// Returns the cluster's active format, as far as this node knows.
     fn active_format(&self) -> Format {
-        Format::V3
+        wire::Formats::KNOWN.newest
     }
     /// See [`crate::fetch::Outbound::open`].
     fn open(&self, fetch: Fetch, url: Url, _options: FetchOptions) -> BoxFuture<'static, Result<Streamed>> {

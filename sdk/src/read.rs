@@ -25,7 +25,7 @@ pub trait Read {
 
     #[doc(hidden)]
     fn active_format(&self) -> Format {
-        Format::V3
+        wire::Formats::KNOWN.newest
     }
 
     /// Reports that rows under `prefix` are about to be read. See [`View::with_dependencies`].
@@ -262,7 +262,7 @@ impl<'a> View<'a> {
         View {
             scope,
             rows,
-            format: Format::V3,
+            format: wire::Formats::KNOWN.newest,
             section: String::new(),
             dependencies: None,
             last_prefix: Cell::new(None),
@@ -286,7 +286,7 @@ impl<'a> View<'a> {
         (result, has_section.then(|| prefixes.into_iter().collect()))
     }
 
-    /// Sets the cluster's active format. The default is format 3.
+    /// Sets the cluster's active format. The default is the newest.
     #[doc(hidden)]
     pub fn with_format(self, format: Format) -> View<'a> {
         View { format, ..self }

@@ -12,7 +12,7 @@ impl Service {
     ///
     /// Steps run in the order of their registration, each after the messages of the previous one have arrived. Calls
     /// go on meanwhile, so the rows may be gone when the command runs. A step can be repeated, and must do no harm if
-    /// nothing was lost. It runs only when format 6 is active.
+    /// nothing was lost.
     pub fn reconcile(mut self, table: &'static str, command: fn(&mut Tx) -> Result<Vec<String>>) -> Service {
         assert!(self.tables().iter().any(|declared| declared.name == table), "declare table {table} first");
         self.reconciliation.push((table, command));

@@ -3,7 +3,7 @@
 //! The runtime postpones the expiry of the idempotency records under the given ids. A reply can depend on rows that
 //! expire with it, such as a journal, so the record's service has a [`Hook`] that extends those and names further ids.
 
-use crate::{Format, Result, Service, Time, Tx};
+use crate::{Result, Service, Time, Tx};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -51,7 +51,6 @@ impl wire::Request for RetainRequest {
     type Kind = wire::endpoint::kind::Handler;
     const SERVICE: &'static str = "_";
     const ENDPOINT: &'static str = "~Retain";
-    const SINCE: Format = Format::V7;
 }
 
 /// Why a [`Hook`] runs.

@@ -37,7 +37,7 @@ impl Envelope {
             Key::None => String::new(),
         };
         let body = serde_json::to_vec(request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        Ok(Envelope { endpoint, entity, body: crate::trace::stamp_message(&*tx, body) })
+        Ok(Envelope { endpoint, entity, body: crate::trace::stamp_message(body) })
     }
 
     /// Converts a stored JSON request to the binary encoding that `endpoint` has in this binary.

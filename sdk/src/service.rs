@@ -16,7 +16,6 @@ use std::sync::Arc;
 use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode, kind};
 use wire::error::reasons;
-use wire::extension::{self, Versions};
 use wire::{Endpoint, Reason};
 
 /// The largest `offset` of a gather. Every group has to read all skipped items.
@@ -52,6 +51,7 @@ pub struct Service {
     pub(crate) restore: crate::restore::Hooks,
     pub(crate) probes: Vec<crate::survey::Probe>,
     pub(crate) retain_hooks: Vec<crate::retain::Hook>,
+    pub(crate) migration: Option<&'static crate::migration::Migration>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -93,6 +93,7 @@ impl Service {
             restore: Default::default(),
             probes: vec![],
             retain_hooks: vec![],
+            migration: None,
         }
     }
 
@@ -334,17 +335,14 @@ impl Service {
         self.summary
     }
 
-    /// Returns all endpoints in the order of their registration, including internal ones and later versions of an
-    /// endpoint (extensions).
+    /// Returns all endpoints in the order of their registration, including internal ones.
     pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
         self.entries.iter().map(|(endpoint, _)| endpoint)
     }
 
-    /// Returns the public endpoint `name` with its later versions (extensions). Internal endpoints and extensions
-    /// cannot be looked up by their own names.
-    pub fn versions(&self, name: &str) -> Option<Versions> {
-        let released = self.endpoints().find(|e| e.name == name && !e.internal && e.extends.is_none())?;
-        Some(Versions::of(released, self.endpoints()))
+    /// Returns the endpoint `name`, unless it is internal.
+    pub fn public_endpoint(&self, name: &str) -> Option<&Endpoint> {
+        self.endpoints().find(|endpoint| endpoint.name == name && !endpoint.internal)
     }
 
     /// Returns the examples in the order in which they run.
@@ -375,7 +373,7 @@ impl Service {
     /// Returns the properties that the service's table declares for all of its endpoints.
     #[doc(hidden)]
     pub fn properties(&self) -> &'static [Property] {
-        self.entries.first().map_or(crate::released::properties(self.name), |(endpoint, _)| endpoint.table_properties)
+        self.entries.first().map_or(&[], |(endpoint, _)| endpoint.table_properties)
     }
 
     /// Gives the table's properties also to the endpoints that are declared outside the table, such as those of jobs,
@@ -383,7 +381,7 @@ impl Service {
     fn share_properties(&mut self, added: &mut Endpoint) {
         if added.table_properties.is_empty() {
             added.table_properties = self.properties();
-        } else if self.properties() == crate::released::properties(self.name) {
+        } else if self.properties().is_empty() {
             self.entries.iter_mut().for_each(|(known, _)| known.table_properties = added.table_properties);
         }
         assert!(
@@ -412,12 +410,6 @@ impl Service {
             "{}: `settles` cannot be combined with `sensitive`, because a reply that is held back is not encrypted",
             endpoint.name
         );
-        if endpoint.extends.is_some() {
-            let previous = self.endpoints().filter(|known| known.public_name() == endpoint.public_name()).last();
-            let previous =
-                previous.unwrap_or_else(|| panic!("{}: add the endpoint that it extends first", endpoint.name));
-            extension::check(previous, &endpoint).unwrap_or_else(|why| panic!("{why}"));
-        }
         self.share_properties(&mut endpoint);
         self.entries.push((endpoint, run));
         self

@@ -20,20 +20,22 @@ pub enum Measure {
     DeadEvents,
     /// The events that wait for a function or a workflow.
     TriggerBacklog,
-    /// The tables that an interrupted migration keeps closed to writes. They are counted since format 7.
+    /// The tables that an interrupted migration keeps closed to writes.
     ClosedTables,
-    /// The events that were deleted before a trigger or a configured group had handled them. It exists since format 7.
+    /// The events that were deleted before a trigger or a configured group had handled them.
     LostEvents,
-    /// The runs with a step that keeps failing and is still retried. It exists since format 7.
+    /// The runs with a step that keeps failing and is still retried.
     RetryingRuns,
-    /// The triggers that keep waking themselves. It exists since format 7.
+    /// The triggers that keep waking themselves.
     LoopingTriggers,
-    /// The allowances that an account has used up. It exists since format 7.
+    /// The allowances that an account has used up.
     UsedAllowances,
-    /// The installations with an endpoint for which no worker is connected. It exists since format 7.
+    /// The installations with an endpoint for which no worker is connected.
     MissingWorkers,
-    /// The records that lack a vector because the model has failed or has refused their text. It exists since format 7.
+    /// The records that lack a vector because the model has failed or has refused their text.
     MissingVectors,
+    /// The runs that a migration has stopped until their owner retries or cancels them.
+    StoppedRuns,
 }
 
 /// A number of items.

@@ -116,7 +116,7 @@ impl<'a> Tx<'a> {
             delta,
             random,
             reply_until: None,
-            format: Format::V3,
+            format: wire::Formats::KNOWN.newest,
             section: String::new(),
             outgoing: vec![],
             fired: None,
@@ -125,7 +125,7 @@ impl<'a> Tx<'a> {
         }
     }
 
-    /// Sets the cluster's active format. The default is format 3.
+    /// Sets the cluster's active format. The default is the newest.
     #[doc(hidden)]
     pub fn with_format(self, format: Format) -> Tx<'a> {
         Tx { format, ..self }

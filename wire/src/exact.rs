@@ -13,8 +13,7 @@
 //! make one with [`integer`] and read it with [`digits`].
 //! Numbers with a fraction or an exponent remain doubles.
 
-use crate::Format;
-// tidy: cycle because the released `restrict` takes a `Coercer`, which parses JSON with this module
+// tidy: cycle because `restrict` takes a `Coercer`, which parses JSON with this module
 use crate::coerce::{Coercer, shape::Shape};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -88,11 +87,9 @@ pub fn print(json: String) -> String {
     }
 }
 
-/// Rounds a parsed request's big integers to doubles where they cannot be preserved. In typed fields of `schema` they
-/// are always rounded. Until format 4 is `active` they are rounded in free-form JSON too, because an older node would
-/// mistake them for objects.
-pub fn restrict(request: &mut Value, schema: &Coercer, active: Format) {
-    if active >= Format::V4 { round_typed(request, schema, schema.root()) } else { round(request) }
+/// Rounds a parsed request's big integers to doubles in the typed fields of `schema`. Free-form JSON keeps them.
+pub fn restrict(request: &mut Value, schema: &Coercer) {
+    round_typed(request, schema, schema.root());
 }
 
 /// Replaces every big integer within `value` by the nearest double.
@@ -231,13 +228,11 @@ mod tests {
     }
 
     #[test]
-    fn only_free_form_json_keeps_big_integers_and_only_from_format_4_on() {
+    fn only_free_form_json_keeps_big_integers() {
         let properties = json!({"free": {"type": "object", "additionalProperties": true}, "typed": {"type": "number"}});
         let schema = Coercer::of(&json!({"type": "object", "properties": properties}));
-        for (active, kept) in [(Format::V3, json!(2.5e19)), (Format::V4, json!(integer(BIG)))] {
-            let mut request = json!({"free": {"n": [integer(BIG)]}, "typed": integer(BIG)});
-            restrict(&mut request, &schema, active);
-            assert_eq!(request, json!({"free": {"n": [kept]}, "typed": 2.5e19}));
-        }
+        let mut request = json!({"free": {"n": [integer(BIG)]}, "typed": integer(BIG)});
+        restrict(&mut request, &schema);
+        assert_eq!(request, json!({"free": {"n": [integer(BIG)]}, "typed": 2.5e19}));
     }
 }

@@ -5,18 +5,19 @@
 //! | 1 | Nodes did not announce a format. Such nodes are refused with an error that says so. |
 //! | 2 | The handshake lists the sender's formats. The meta group's rows have a version byte and are sent as rows. `Away` frames announce a shutdown. |
 //! | 3 | The data key is wrapped under the cluster secret. Routers send messages in batches. Idempotency records can mark a reply as waiting for its saga. |
-//! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
+//! | 4 | Extensions of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
 //! | 5 | The stored replies of functions, request ids with a prefix for the kind of invoker, the meta group's record of each group's voters, clock heartbeats, audits, databases, actors, workflows, reusable rows for sessions' idempotency records, and the word counts of search. |
-//! | 6 | The journals of invocations, the causes of errors, and the rows and messages that `docs/internals/compatibility.md` lists. |
-//! | 7 | The rows and messages that `docs/internals/compatibility.md` lists for it. |
+//! | 6 | The journals of invocations, the causes of errors, packages, comparisons of replicas and partial restores. |
+//! | 7 | Declared triggers, vectors, rate limits, votes on the clock, the history of backups, and secret sources. |
+//! | 8 | Schemas, code and runs have one meaning, and each endpoint has one version. The crate `migrations` converts earlier data. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
 //! binary. From then on an older binary is refused: by other nodes in the handshake, by the meta group when it
 //! registers, and by the data directory, which records the highest format that it may contain.
 //!
-//! **The reader of a released format is never deleted.** A release may raise [`Formats::newest`] but never
-//! [`Formats::oldest`], so data of format 3 opens in every later release, directly or through a tested migration.
+//! A release may raise [`Formats::newest`] but never [`Formats::oldest`], so data of format 3 opens in every later
+//! release, directly or through a tested migration. Services run only on data of format 8 or later.
 //! `docs/internals/compatibility.md` explains how to change a row or a message.
 //!
 //! Rows, log entries, log write groups, snapshot chunks and datagrams also begin with a version byte of their own, so
@@ -35,7 +36,7 @@ pub struct Format(pub u32);
 impl Format {
     /// The format of the first release.
     pub const V3: Format = Format(3);
-    /// The format that introduced extensions of released endpoints.
+    /// The format of release 0.1.1.
     pub const V4: Format = Format(4);
     /// The format of release 0.1.2.
     pub const V5: Format = Format(5);
@@ -43,6 +44,8 @@ impl Format {
     pub const V6: Format = Format(6);
     /// The format of release 0.1.4.
     pub const V7: Format = Format(7);
+    /// The format of release 0.2.0. Earlier data is migrated before any service runs.
+    pub const V8: Format = Format(8);
 }
 
 /// An inclusive range of formats that a binary can read and write.
@@ -54,7 +57,7 @@ pub struct Formats {
 
 impl Formats {
     /// The formats of this binary.
-    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V7 };
+    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V8 };
 
     /// Returns the range that contains only `format`.
     pub const fn only(format: Format) -> Formats {
@@ -77,6 +80,11 @@ impl Formats {
         Formats { oldest: self.oldest.max(active), ..self }
     }
 
+    /// Returns the formats that a node offers to its peers. Nodes from before and after format 8 never work together.
+    pub fn for_peers(self) -> Formats {
+        if self.has(Format::V8) { self.since(Format::V8) } else { self }
+    }
+
     /// Returns advice for the operator if a binary with these formats cannot work in the `active` format.
     pub fn mismatch_advice(self, active: Format) -> Option<String> {
         let what = match self.has(active) {
@@ -87,11 +95,6 @@ impl Formats {
         Some(format!(
             "{what}: start this node on the same data directory with a program that knows {active} (`commons version` tells what a program knows)"
         ))
-    }
-
-    #[deprecated(note = "renamed to `mismatch_advice`")]
-    pub fn amiss(self, active: Format) -> Option<String> {
-        self.mismatch_advice(active)
     }
 }
 

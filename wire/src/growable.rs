@@ -21,7 +21,7 @@ pub fn written_fields(defaults: &[bool]) -> usize {
 
 /// Declares request, response and nested structs to which a later release can append fields.
 ///
-/// Each struct is `#[non_exhaustive]` and `#[serde(default)]`, derives `Clone`, `Debug`, `Default`, `PartialEq`,
+/// Each struct is `#[serde(default)]`, derives `Clone`, `Debug`, `Default`, `PartialEq`,
 /// `Serialize`, `Deserialize` and `JsonSchema`, and has one chainable setter for each field. The type of every field
 /// must implement the same traits. Of serde's field attributes, use only `rename`.
 ///
@@ -35,12 +35,13 @@ pub fn written_fields(defaults: &[bool]) -> usize {
 ///         pub limit: u32,
 ///     }
 /// }
-/// let request = FindRequest::default().text("milk".into()).limit(5);
+/// let request = FindRequest { text: "milk".into(), ..Default::default() }.limit(5);
 /// assert_eq!((request.text.as_str(), request.limit), ("milk", 5));
 /// ```
 ///
 /// After a release, fields are only appended: none is removed, moved or given another type. An appended field changes
-/// neither the payload hash nor the stored reply of a call that leaves it at its default.
+/// neither the payload hash nor the stored reply of a call that leaves it at its default, and callers that write
+/// `..Default::default()` still compile.
 #[macro_export]
 macro_rules! api_types {
     ($(
@@ -54,7 +55,6 @@ macro_rules! api_types {
         // With `remote`, serde derives inherent functions, which the trait implementations below call for JSON.
         #[serde(default, remote = "Self")]
         #[schemars(!remote, extend("x-commons-growable" = true))]
-        #[non_exhaustive]
         $visibility struct $name {
             $($(#[$($field_attribute)*])* pub $field: $type,)*
         }

@@ -5,15 +5,10 @@
 pub mod codec;
 pub mod coerce;
 mod coercion_error;
-pub mod edition;
 pub mod endpoint;
 pub mod error;
 pub mod exact;
-pub mod extension;
-#[doc(hidden)]
-pub mod failed_at;
-#[path = "coerce/renamed.rs"]
-pub mod fit;
+pub mod fields;
 pub mod format;
 pub mod frame;
 mod growable;
@@ -29,14 +24,14 @@ pub mod rpc;
 pub mod slot;
 #[doc(hidden)]
 pub mod text_file;
-pub mod unknown;
 pub mod value;
 
-pub use edition::Edition;
 pub use endpoint::{Endpoint, Key, Kind, Page, Request};
-pub use error::{Error, Outcome, Reason, Source};
+pub use error::{BadField, Error, FailedAt, Outcome, Reason, Source};
 pub use format::{Format, Formats};
 pub use growable::GROWABLE;
+#[doc(hidden)]
+pub use names::has_destructive_verb;
 pub use value::{Bytes, Json, JsonObject, Rfc3339, UnixSecs};
 
 /// Items that this crate's macros need in the crate that calls them.

@@ -15,10 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wire::coerce::{Coercer, Origin};
 use wire::limits::keyword;
-use wire::{Endpoint, Format, Kind};
-
-/// The schema keyword that records the cluster format version in which an extension added a reply field.
-const SINCE: &str = "x-commons-since";
+use wire::{Endpoint, Kind};
 
 /// The description of a service that `commons describe`, the console and the catalogue routes show.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -84,6 +81,7 @@ pub struct DescribedError {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DescribedExample {
     pub title: String,
+    /// The fields of the request that differ from their defaults.
     pub request: Value,
     /// The reply as JSON callers see it or, for a stream, an array of its items.
     pub response: Value,
@@ -115,11 +113,7 @@ fn one(service: &Service) -> Described {
         display_name: display_name(service),
         category: service.category.to_string(),
         summary: service.summary().to_string(),
-        endpoints: service
-            .endpoints()
-            .filter(|e| !e.internal && e.extends.is_none())
-            .map(|e| endpoint(service, e))
-            .collect(),
+        endpoints: service.endpoints().filter(|e| !e.internal).map(|e| endpoint(service, e)).collect(),
     }
 }
 
@@ -134,72 +128,44 @@ pub fn capital(name: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// Describes a released endpoint and its newer versions (extensions) as one operation, with the types and limits of the
-/// newest version.
-fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
-    let versions: Vec<&Endpoint> = service.endpoints().filter(|e| e.public_name() == released.name).collect();
-    let endpoint = versions.last().copied().unwrap_or(released);
-    let (request, mut response) = ((endpoint.request)(), (endpoint.response)());
-    for pair in versions.windows(2) {
-        mark_added_fields(&mut response, &(pair[0].response)(), pair[1].since);
-    }
+fn endpoint(service: &Service, endpoint: &Endpoint) -> DescribedEndpoint {
+    let (request, response) = ((endpoint.request)(), (endpoint.response)());
     let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_string();
     let why = match service.run(endpoint.name) {
         Some((_, Run::NotYet(why))) => why,
         _ => "",
     };
     let doc = text(&request).split_once('\n').map(|(_, rest)| rest.trim().to_string()).unwrap_or_default();
-    let audience = match service.user_entry(released.name).map(|entry| entry.audience) {
+    let audience = match service.user_entry(endpoint.name).map(|entry| entry.audience) {
         Some(Audience::SignedIn) => "Open to end users who are signed in.",
         Some(_) => "Open to end users.",
         None => "",
     };
     DescribedEndpoint {
-        name: released.name.to_string(),
+        name: endpoint.name.to_string(),
         summary: endpoint.summary(),
         doc: format!("{doc}\n\n{audience}").trim().to_string(),
         reply: text(&response),
-        kind: released.kind,
-        key: released.key.to_string(),
+        kind: endpoint.kind,
+        key: endpoint.key.to_string(),
         sensitive: endpoint.sensitive,
         body_bytes_max: endpoint.body_bytes_max,
         not_yet: why.to_string(),
         fields: field::of(&request),
         reply_fields: field::of(&response),
-        errors: errors(service, &versions),
-        lists_errors: versions.iter().all(|version| service.refusals(version.name).is_some()),
-        examples: versions.iter().flat_map(|version| examples(service, version)).collect(),
+        errors: errors(service, endpoint),
+        lists_errors: service.refusals(endpoint.name).is_some(),
+        examples: examples(service, endpoint),
         request,
         response,
     }
 }
 
-/// Marks the reply fields that a newer version of an endpoint (an extension) has added to the released version. They
-/// are absent whenever the released version serves the call.
-fn mark_added_fields(extended: &mut Value, released: &Value, since: Format) {
-    let Value::Object(root) = extended else { return };
-    let mark = |properties: &mut Value, is_released: &dyn Fn(&str) -> bool| {
-        for (_, field) in properties.as_object_mut().into_iter().flatten().filter(|(name, _)| !is_released(name)) {
-            field[SINCE] = since.0.into();
-        }
-    };
-    if let Some(properties) = root.get_mut("properties") {
-        mark(properties, &|name| released["properties"].get(name).is_some());
-    }
-    // A nested type is renamed when it gains fields, so its fields are compared with those of every released nested
-    // type.
-    let nested: Vec<&Value> = released["$defs"].as_object().into_iter().flat_map(|types| types.values()).collect();
-    let types = root.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flat_map(|types| types.values_mut());
-    for properties in types.filter_map(|schema| schema.get_mut("properties")) {
-        mark(properties, &|name| nested.iter().any(|schema| schema["properties"].get(name).is_some()));
-    }
-}
-
 /// Collects the errors that the service lists for an endpoint and those that its field limits declare.
-fn errors(service: &Service, versions: &[&Endpoint]) -> Vec<DescribedError> {
-    let listed = versions.iter().filter_map(|version| service.refusals(version.name)).flatten();
+fn errors(service: &Service, endpoint: &Endpoint) -> Vec<DescribedError> {
+    let listed = service.refusals(endpoint.name).unwrap_or_default().iter();
     let mut all: Vec<_> = listed.map(|r| DescribedError { code: r.code, reason: r.word.to_string() }).collect();
-    versions.iter().for_each(|version| add_refusals(&(version.request)(), &mut all));
+    add_refusals(&(endpoint.request)(), &mut all);
     all.sort_by(|a, b| (a.code, &a.reason).cmp(&(b.code, &b.reason)));
     all.dedup();
     all
@@ -229,12 +195,13 @@ fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
     let own = service.examples().iter().filter(|example| example.endpoint == endpoint.name);
     own.map(|example| {
         let said = without(&example.request, &unsaid);
+        let sent = endpoint.request_without_defaults(&example.body).expect("an example can be decoded");
         DescribedExample {
             title: example.title.to_string(),
-            cli: shell::command(service.name(), endpoint.public_name(), &fields, &said),
-            curl: shell::curl(service.name(), endpoint.public_name(), &said),
+            cli: shell::command(service.name(), endpoint.name, &fields, &sent),
+            curl: shell::curl(service.name(), endpoint.name, &sent),
             rust: rust::call(service.name(), endpoint.kind, request, &said),
-            request: example.request.clone(),
+            request: sent,
             response: match example.response.clone() {
                 Value::Array(items) => items.into_iter().map(|item| shows.render(item)).collect(),
                 reply => shows.render(reply),

@@ -218,14 +218,14 @@ fn rust_examples_keep_false_in_a_field_that_takes_any_json() {
 }
 
 #[test]
-fn shell_examples_omit_fields_with_default_values() {
+fn examples_omit_fields_with_default_values() {
     let little = &put().examples[1];
     assert_eq!(little.cli, "commons call odd Put --id a");
     assert_eq!(
         little.curl,
         "curl localhost:8080/v1/odd/Put -H 'Content-Type: application/json' \\\n  -d '{\"id\":\"a\"}'"
     );
-    assert_eq!(little.request["count"], 0, "the JSON request should keep fields with default values");
+    assert_eq!(little.request, json!({"id": "a"}));
 }
 
 #[test]
@@ -261,6 +261,24 @@ fn openapi_schemas_match_the_json_that_callers_see() {
     assert_eq!(schema("odd.Part")["properties"]["n"]["type"], "string");
     assert_eq!(schema("odd.PartInput")["properties"]["n"]["type"], json!(["string", "integer"]));
     assert_eq!(schema("odd.PutResponse")["required"], json!(["part", "maybe"]), "replies include zero values");
+}
+
+#[test]
+fn an_optional_field_that_a_reply_omits_is_not_shown_and_not_required() {
+    endpoints! { odd: Local Write(WriteRequest) -> Written; }
+    api_types! {
+        pub struct WriteRequest {}
+        pub struct Written {
+            pub version: Option<i32>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub id: Option<String>,
+        }
+    }
+    let service = Service::new("odd", "x").local(|_, _: WriteRequest| Ok(Written::default()));
+    assert_eq!(service.endpoints().count(), endpoints().len());
+    let document = openapi(std::slice::from_ref(&service), "1");
+    assert_eq!(document["components"]["schemas"]["odd.Written"]["required"], json!(["version"]));
+    assert_eq!(crate::Sandbox::new(service).call_json("Write", json!({})).unwrap(), json!({"version": null}));
 }
 
 #[test]
@@ -346,5 +364,4 @@ fn every_error_status_that_a_service_lists_appears_as_an_openapi_response() {
     assert_eq!(responses["402"]["content"]["application/json"]["schema"]["$ref"], "#/components/schemas/Error");
     assert_eq!(responses["410"]["$ref"], "#/components/responses/Gone");
     assert_eq!(responses["502"]["$ref"], "#/components/responses/BadGateway");
-    assert!(responses["200"]["headers"]["Commons-Ignored-Fields"].is_object());
 }

@@ -42,10 +42,6 @@ impl PartialEq for QueueObserver {
 
 impl Eq for QueueObserver {}
 
-// `FetchOptions` was released with these traits.
-impl std::panic::UnwindSafe for QueueObserver {}
-impl std::panic::RefUnwindSafe for QueueObserver {}
-
 /// The options of [`Cx::open`]. The defaults are those of [`Cx::fetch`].
 #[derive(Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]

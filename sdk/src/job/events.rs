@@ -49,8 +49,7 @@ pub struct JobRequest {
     pub word: JobEvent,
     /// The name of the step, for an event about a step.
     pub step: String,
-    /// The result of the step, if it has ended.
-    // For an attempt that failed, this is its `Failure`. Another field would change the schema hash.
+    /// The result of a step that has ended, or the `Failure` of an attempt that has failed.
     pub result: Bytes,
     /// The attempt's error, which is empty on success.
     pub error: String,
@@ -59,8 +58,6 @@ pub struct JobRequest {
 
 /// An event in the life of a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-// The schema keeps the type's released name, because the name is part of the schema hash.
-#[schemars(rename = "Word")]
 pub enum JobEvent {
     /// The job's timer has fired, so the next attempt is due.
     #[default]
@@ -206,13 +203,13 @@ fn apply_event(tx: &mut Tx, event: JobRequest) -> Result<JobResponse> {
         JobEvent::StepBegun => drop(row.steps.insert(event.step, Step::Begun)),
         JobEvent::StepNot => drop(row.steps.remove(&event.step)),
         JobEvent::StepEnded => drop(row.steps.insert(event.step, Step::Ended(event.result))),
-        JobEvent::Ended if event.code == 0 => {
+        JobEvent::Ended if event.result.0.is_empty() => {
             tx.cancel_job(&event.name)?;
             return Ok(JobResponse::default());
         }
         JobEvent::Ended => {
-            let failure = serde_json::from_slice::<Failure>(&event.result.0);
-            let failure = failure.unwrap_or_else(|_| Failure::from_older_node(event.code, &event.error));
+            let failure =
+                serde_json::from_slice(&event.result.0).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
             failed(tx, &event.name, &mut row, failure, event.error)?;
         }
         JobEvent::Dispatch => unreachable!("Dispatch is handled before this match"),
@@ -318,7 +315,7 @@ fn end(tx: &mut Tx, name: &str, row: &mut Row, state: JobState) -> Result<()> {
 
 /// Returns the event that reports the result of `attempt`.
 pub(super) fn ended(attempt: JobRequest, result: Result<()>, declared: Declarations) -> JobRequest {
-    let event = JobRequest { word: JobEvent::Ended, ..attempt };
+    let event = JobRequest { word: JobEvent::Ended, result: Bytes::default(), ..attempt };
     let Err(error) = result else { return event };
     let failure = Failure::of(&error, declared);
     let mut why = match failure.cause {
@@ -328,5 +325,5 @@ pub(super) fn ended(attempt: JobRequest, result: Result<()>, declared: Declarati
     // Truncate the message to the size limit of the `why` field in the command that receives it.
     why.truncate(why.floor_char_boundary(WHY_BYTES_MAX));
     let result = Bytes(serde_json::to_vec(&failure).expect("a failure can be serialized"));
-    JobRequest { code: failure.status_for_older_node(), error: why, result, ..event }
+    JobRequest { error: why, result, ..event }
 }

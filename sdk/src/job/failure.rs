@@ -1,6 +1,6 @@
 //! Why an attempt failed, which decides what becomes of its job.
 
-use super::{JOB_UNKNOWN, released_text};
+use super::JOB_UNKNOWN;
 use serde::{Deserialize, Serialize};
 use wire::{Error, Outcome, Reason, Source};
 
@@ -50,31 +50,11 @@ impl Failure {
             Cause::UnknownEffect
         } else if is_account_blocked(error) {
             Cause::AccountBlocked
-        } else if declared.retries_any_error {
+        } else if declared.retries_any_error || error.code >= 500 || error.code == 429 {
             Cause::Temporary
         } else {
-            Cause::of_status(error.code)
+            Cause::Permanent
         };
         Failure { cause, had_no_effect: declared.had_no_effect, postponed_ms: declared.postponed_ms }
-    }
-
-    /// Interprets the report of a node of release 0.1.2 or earlier, which consists of a status and a message.
-    pub(super) fn from_older_node(code: u16, why: &str) -> Failure {
-        let cause = if released_text::is_unknown_effect(why) { Cause::UnknownEffect } else { Cause::of_status(code) };
-        Failure { cause, had_no_effect: false, postponed_ms: None }
-    }
-
-    /// Returns the status that tells such a node whether to retry.
-    pub(super) fn status_for_older_node(&self) -> u16 {
-        match self.cause {
-            Cause::Permanent | Cause::UnknownEffect => 400,
-            Cause::Temporary | Cause::AccountBlocked => 503,
-        }
-    }
-}
-
-impl Cause {
-    fn of_status(code: u16) -> Cause {
-        if code >= 500 || code == 429 { Cause::Temporary } else { Cause::Permanent }
     }
 }

@@ -10,7 +10,6 @@
 mod events;
 mod failure;
 mod once;
-mod released_text;
 mod row;
 mod work;
 
@@ -75,7 +74,7 @@ impl<'a> Tx<'a> {
     ) -> Result<Started<'t, 'a>> {
         assert!(R::INTERNAL && R::SERVICE == self.service(), "a job must be an internal handler of its own service");
         let body = serde_json::to_vec(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        let body = crate::trace::stamp(&*self, body);
+        let body = crate::trace::stamp(body);
         let row = Row::new(self.new_id(), Stored::new(R::ENDPOINT, body), retry.waits_ms);
         row.write(self, name)?;
         events::dispatch_at(self, name, &row, self.now())?;
@@ -116,7 +115,7 @@ impl Started<'_, '_> {
         let body = serde_json::to_value(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         assert!(body.get("why").is_some_and(|why| why.is_string()), "the request needs a string field `why`");
         let mut row = Row::read(self.tx, self.name)?.expect("the job's row was just written");
-        let body = crate::trace::stamp(&*self.tx, body.to_string().into_bytes());
+        let body = crate::trace::stamp(body.to_string().into_bytes());
         row.if_failed = Some(Stored::new(R::ENDPOINT, body));
         row.write(self.tx, self.name)
     }

@@ -101,8 +101,7 @@ impl Job {
     /// Lets a slow attempt outlast a longer outage of its group. The loss of its node is then noticed later too.
     #[doc(hidden)]
     pub fn lengthen_lease(&self) {
-        let is_known = self.cx.is_active(crate::Format::V6);
-        self.declared.lock().unwrap_or_else(PoisonError::into_inner).has_long_lease = is_known;
+        self.declared.lock().unwrap_or_else(PoisonError::into_inner).has_long_lease = true;
     }
 
     /// Runs an external effect at least once and records its result, which later attempts get without running it. If

@@ -4,7 +4,7 @@ use super::errors::millis;
 use crate::runtime::Run;
 use crate::settings::Setting;
 use crate::survey::{Measure, Observation};
-use crate::{Cx, Endpoint, Format, Key, Read, Reason, Request, Result, Row, Time, Tx, View};
+use crate::{Cx, Endpoint, Key, Read, Reason, Request, Result, Row, Time, Tx, View};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -114,7 +114,6 @@ impl Request for SpendRequest {
     const ENDPOINT: &'static str = "~Spend";
     const KEY: &'static str = "setting";
     const INTERNAL: bool = true;
-    const SINCE: Format = Format::V4;
 
     fn key(&self) -> Key {
         Key::Entity(format!("~{}", self.setting))
@@ -152,8 +151,7 @@ fn spend(tx: &mut Tx, request: SpendRequest) -> Result<SpendResponse> {
 
 /// Records that the allowance is used up, or deletes that record once the operator has raised the limit.
 fn update_report(tx: &mut Tx, spent: u64, limit: u64, ends: Time) -> Result<()> {
-    // Gate: reports of used-up allowances.
-    if !tx.is_active(Format::V7) || limit == u64::MAX {
+    if limit == u64::MAX {
         return Ok(());
     }
     let now = tx.now();

@@ -1,7 +1,7 @@
 //! The internal endpoint through which `commons config check` tests a service's provider.
 
 use crate::runtime::Run;
-use crate::{Cx, Endpoint, Format, Request, Result};
+use crate::{Cx, Endpoint, Request, Result};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -26,7 +26,6 @@ impl Request for CheckRequest {
     const SERVICE: &'static str = "~";
     const ENDPOINT: &'static str = "~Check";
     const INTERNAL: bool = true;
-    const SINCE: Format = Format::V4;
 }
 
 pub(crate) fn endpoint<F, Fut>(service: &'static str, check: F) -> (Endpoint, Run)

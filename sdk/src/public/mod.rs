@@ -161,6 +161,3 @@ impl Service {
         &self.routes
     }
 }
-
-#[deprecated(note = "renamed to `PublicRequest`")]
-pub type Visit = PublicRequest;

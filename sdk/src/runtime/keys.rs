@@ -380,11 +380,6 @@ fn begin(tag: u8) -> Vec<u8> {
     key
 }
 
-#[deprecated(note = "renamed to `watch_key`")]
-pub use self::watch_key as place;
-#[deprecated(note = "renamed to `watch_key_of`")]
-pub use self::watch_key_of as place_of;
-
 #[cfg(test)]
 mod tests {
     use super::*;

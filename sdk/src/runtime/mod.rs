@@ -116,22 +116,3 @@ pub enum Run {
 pub(crate) fn broken_row(table: &str, why: impl std::fmt::Display) -> Error {
     wire::error::reasons::STORAGE.refuse(format!("a row of table {table} does not decode: {why}"))
 }
-
-#[deprecated(note = "renamed to `NodeServices`")]
-pub use self::NodeServices as Machine;
-#[deprecated(note = "renamed to `Subscription`")]
-pub use self::Subscription as Heard;
-#[deprecated(note = "renamed to `timer_removal`")]
-pub use self::timer_removal as gone;
-#[deprecated(note = "renamed to `trim_to_page`")]
-pub use self::trim_to_page as fit;
-#[deprecated(note = "renamed to `BusSender`")]
-pub type Hear = BusSender;
-#[deprecated(note = "renamed to `BusReceiver`")]
-pub type Line = BusReceiver;
-#[deprecated(note = "renamed to `BusChannels`")]
-pub type Lines = BusChannels;
-#[deprecated(note = "renamed to `Envelope`")]
-pub type Letter = Envelope;
-#[deprecated(note = "renamed to `PageRequest`")]
-pub type Wanted = PageRequest;

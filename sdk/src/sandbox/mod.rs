@@ -92,8 +92,8 @@ impl Sandbox {
         Sandbox { inner: self.inner.clone(), account: account.into() }
     }
 
-    /// Sets the active format, which is the newest at first. Set [`Format::V3`] to test a cluster that still has old
-    /// nodes, and raise it to test the upgrade.
+    /// Sets the active format, which is the newest at first. Lower it to test a cluster that still has nodes of the
+    /// previous release, and raise it to test the upgrade.
     pub fn set_format(&self, format: Format) {
         self.lock().format = format;
     }
@@ -196,7 +196,7 @@ impl Sandbox {
         if endpoint.kind == crate::Kind::Command && !endpoint.internal {
             self.catch_up()?;
         }
-        let reply = if endpoint.internal { reply } else { reply.map_err(wire::failed_at::FailedAt::strip) };
+        let reply = if endpoint.internal { reply } else { reply.map_err(wire::Error::without_details) };
         reply.map(Bytes::from).map_err(|e| self.listed(&endpoint, e).at(&endpoint.id()))
     }
 

@@ -14,14 +14,14 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::{Endpoint, Outcome};
 
-/// The account, request id, service, public endpoint and entity, which together identify a call.
+/// The account, request id, service, endpoint and entity, which together identify a call.
 pub(super) type Identity = [String; 5];
 
 /// A command that has run.
 #[derive(Clone)]
 pub(super) struct Record {
-    /// The version of the endpoint and the body, which a retry must repeat.
-    request: (&'static str, Bytes),
+    /// The body, which a retry must repeat.
+    request: Bytes,
     reply: Result<Bytes>,
 }
 
@@ -75,10 +75,10 @@ impl Under {
             Key::Entity(entity) => entity,
             Key::New | Key::None => String::new(),
         };
-        let (account, name) = (target.account.to_string(), declared.public_name().to_string());
+        let (account, name) = (target.account.to_string(), declared.name.to_string());
         let identity = [account, id.clone(), declared.service.to_string(), name, entity];
         let compared = target.lock().service.without_ignored_fields(declared.name, &body);
-        let request = (declared.name, compared.map_or_else(|| body.clone(), Bytes::from));
+        let request = compared.map_or_else(|| body.clone(), Bytes::from);
         let earlier = self.sandbox.lock().kept.get(&identity).cloned();
         match earlier {
             Some(record) if record.request == request => record.reply,

@@ -37,10 +37,6 @@ impl Days {
         let of_week = self.of_week.has(date.weekday().to_sunday_zero_offset(), date);
         if self.of_month.numbers.any || self.of_week.numbers.any { of_month && of_week } else { of_month || of_week }
     }
-
-    pub(super) fn has_relative_days(&self) -> bool {
-        !self.of_month.relative.is_empty() || !self.of_week.relative.is_empty()
-    }
 }
 
 impl DayField {

@@ -91,12 +91,6 @@ impl Schedule {
         parse::schedule(text)
     }
 
-    /// Returns whether the schedule has six fields, `L`, `W` or `#`. Nodes that predate format 4 cannot parse these,
-    /// so store such a schedule only when that format is active.
-    pub fn needs_format_4(&self) -> bool {
-        matches!(&self.0, When::Cron(cron) if cron.seconds.is_some() || cron.days.has_relative_days())
-    }
-
     /// Returns the first firing strictly later than `after`, or `None` if [`Time`] cannot represent it.
     ///
     /// A fixed period counts from `after`, so pass the time of scheduling first and then each time that was due. A caller

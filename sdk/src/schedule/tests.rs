@@ -94,9 +94,7 @@ fn last_days_working_days_and_nth_weekdays_fire_on_the_expected_dates() {
         let text = format!("0 0 {days}");
         let expected: Vec<String> = expected.iter().map(|day| format!("{day}T00:00:00Z")).collect();
         fires(&text, "2027-01-01T00:00:00Z", &expected.iter().map(String::as_str).collect::<Vec<_>>());
-        assert!(read(&text).needs_format_4(), "{text}");
     }
-    assert!(!read("0 0 1 JUL WED").needs_format_4() && !read("@every 1h").needs_format_4());
 }
 
 #[test]
@@ -105,7 +103,6 @@ fn the_first_of_six_fields_is_the_seconds_field() {
     fires("*/20 * * * * *", from, &["2026-11-25T16:17:40Z", "2026-11-25T16:18:00Z"]);
     fires("15 30 9 * * 1-5", from, &["2026-11-26T09:30:15Z", "2026-11-27T09:30:15Z", "2026-11-30T09:30:15Z"]);
     fires("TZ=Asia/Tokyo 0 0 12 ? * FRI#1", from, &["2026-12-04T03:00:00Z"]);
-    assert!(read("0 0 0 * * *").needs_format_4());
 }
 
 #[test]

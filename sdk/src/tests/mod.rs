@@ -4,7 +4,6 @@ mod builder;
 mod compute;
 mod delta;
 mod due;
-mod extension;
 mod fetch;
 mod index;
 mod keys;

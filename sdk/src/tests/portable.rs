@@ -1,6 +1,7 @@
 //! Tests exporting rows from one cluster and importing them into another.
 
 use super::{run, scope};
+use crate::migration::{MergedCommand, Migration, Step};
 use crate::runtime::account_key::AccountKey;
 use crate::runtime::portable::{AccountData, Portable};
 use crate::runtime::{Run, Scope, TIMERS, Timer, keys};
@@ -78,6 +79,23 @@ fn rows_that_the_service_could_not_have_written_are_refused() {
     ] {
         let error = of("b").1.prepare(&row).err().expect(why);
         assert!(error.code == 400 && error.detail.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn rows_that_a_migration_converts_are_imported() {
+    static MIGRATION: Migration = Migration {
+        format: crate::Format::V8,
+        steps: &[&[Step { name: "rules", service: "demo", table: "rules", run: |_, _| Ok(()) }]],
+        merged: &[MergedCommand { service: "demo", stored_as: "Rang", name: "Ring", recode: |reply| Ok(reply.into()) }],
+        reviews: Vec::new,
+    };
+    let migrated = AccountData::new(Arc::new(service().migrated_by(&MIGRATION)), "b", &[1; 32]);
+    let good = exported(0).into_iter().find(|row| row.table == "size").unwrap();
+    let timer = Bytes(encode(&Timer { endpoint: "Rang".into(), body: Bytes::default() }).unwrap());
+    let rule = Portable { table: "rules".into(), ..good.clone() };
+    for row in [rule, Portable { table: TIMERS.into(), content: timer, ..good }] {
+        assert!(of("b").1.prepare(&row).is_err() && migrated.prepare(&row).is_ok(), "{}", row.table);
     }
 }
 

@@ -59,7 +59,7 @@ pub fn within<F: Future + Unpin>(trace: Trace, mut future: F) -> impl Future<Out
     std::future::poll_fn(move |waker| with(trace, || Pin::new(&mut future).poll(waker)))
 }
 
-/// The options of a trace. Released frames have no field for them, so they are the first byte of each span id.
+/// The options of a trace. Frames have no field for them, so they are the first byte of each span id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
     /// The runtime also records its own steps, and exports the spans.
@@ -71,7 +71,7 @@ pub struct Flags {
 impl Flags {
     const MARK: u8 = 0xb0;
 
-    /// A span id without flags comes from an older node, which sends only sampled traces.
+    /// Reads the flags of a context. One whose span id has none comes from a client, and is sampled.
     #[inline]
     pub fn of(trace: &Trace) -> Flags {
         match trace.span[0] ^ Flags::MARK {

@@ -3,7 +3,6 @@
 //! The JSON of a message or a job has it as a last field.
 
 use super::{NONE, Trace, current, is_on};
-use crate::{Format, Read};
 use data_encoding::HEXLOWER;
 
 const DIGITS: usize = 48;
@@ -12,9 +11,9 @@ const END: &[u8] = br#""}"#;
 /// A longer job gets no context, which could push it over the size limit of its row.
 const BODY_BYTES_MAX: usize = 60 << 10;
 
-/// Returns the current context for storing. It is empty if there is none, or if older nodes may read the row.
-pub fn save(rows: &impl Read) -> String {
-    digits(rows).map(|digits| String::from_utf8_lossy(&digits).into_owned()).unwrap_or_default()
+/// Returns the current context for storing. It is empty if there is none.
+pub fn save() -> String {
+    digits().map(|digits| String::from_utf8_lossy(&digits).into_owned()).unwrap_or_default()
 }
 
 /// The inverse of [`save`].
@@ -29,13 +28,13 @@ pub fn of_body(json: &[u8]) -> Trace {
 }
 
 /// Adds the current context to the JSON of a job, if its row has room.
-pub(crate) fn stamp(rows: &impl Read, json: Vec<u8>) -> Vec<u8> {
-    if json.len() <= BODY_BYTES_MAX { stamp_message(rows, json) } else { json }
+pub(crate) fn stamp(json: Vec<u8>) -> Vec<u8> {
+    if json.len() <= BODY_BYTES_MAX { stamp_message(json) } else { json }
 }
 
 /// Adds the current context to a JSON object that has fields.
-pub(crate) fn stamp_message(rows: &impl Read, mut json: Vec<u8>) -> Vec<u8> {
-    if let Some(digits) = digits(rows)
+pub(crate) fn stamp_message(mut json: Vec<u8>) -> Vec<u8> {
+    if let Some(digits) = digits()
         && json.len() >= 3
         && json.ends_with(b"}")
     {
@@ -55,9 +54,9 @@ pub(crate) fn unstamp(json: &[u8], parsed: &mut serde_json::Value) {
     }
 }
 
-fn digits(rows: &impl Read) -> Option<[u8; DIGITS]> {
+fn digits() -> Option<[u8; DIGITS]> {
     let context = current();
-    (is_on(&context) && rows.is_active(Format::V6)).then(|| {
+    is_on(&context).then(|| {
         let mut digits = [0; DIGITS];
         HEXLOWER.encode_mut(&context.trace, &mut digits[..32]);
         HEXLOWER.encode_mut(&context.span, &mut digits[32..]);

@@ -1,9 +1,9 @@
 //! Schema-driven coercion between the lenient JSON that callers use and the strict JSON that serde expects.
 //!
 //! A request may give 64-bit integers as numbers or decimal strings, booleans as `"true"`, and names in camelCase or
-//! snake_case. Missing and `null` fields take their zero value, and unknown fields are dropped (see
-//! [`crate::unknown`]). A reply has 64-bit integers as decimal strings and includes every field. The Rust types need
-//! only plain derives. Each schema is compiled once, at startup.
+//! snake_case. Missing and `null` fields take their zero value, and unknown fields are dropped, so check a
+//! request with [`crate::fields`] first. A reply has 64-bit integers as decimal strings and includes every field.
+//! The Rust types need only plain derives. Each schema is compiled once, at startup.
 
 mod reply;
 mod request;

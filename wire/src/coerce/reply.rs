@@ -4,7 +4,8 @@ use super::Coercer;
 use super::shape::{Int, Shape};
 use serde_json::{Map, Value};
 
-/// Converts 64-bit integers to decimal strings, and fills in omitted fields with their zero values.
+/// Converts 64-bit integers to decimal strings, and fills in omitted fields with their zero values. An optional
+/// field that the reply omits stays omitted.
 pub fn render(coercer: &Coercer, shape: &Shape, value: &mut Value) {
     match (coercer.resolve(shape), value) {
         (Shape::Int(Int { bits: 64, .. }), value @ Value::Number(_)) => *value = Value::String(value.to_string()),
@@ -15,6 +16,7 @@ pub fn render(coercer: &Coercer, shape: &Shape, value: &mut Value) {
             for field in &message.fields {
                 match fields.get_mut(&field.name) {
                     Some(value) => render(coercer, &field.shape, value),
+                    None if matches!(coercer.resolve(&field.shape), Shape::Maybe(_)) => {}
                     None => {
                         let mut value = zero(coercer, &field.shape);
                         render(coercer, &field.shape, &mut value);

@@ -64,6 +64,8 @@ pub struct Field {
     pub shape: Shape,
     /// Whether the field must be present, because the type's derived `Deserialize` has no default for it.
     pub required: bool,
+    /// The value that the field has if it is left out, if the schema states one.
+    pub default: Option<Value>,
     pub doc: String,
     pub limits: Vec<String>,
     pub must_be_given: bool,
@@ -174,6 +176,7 @@ impl Compiler<'_> {
             message.fields.push(Field {
                 shape: self.shape(part),
                 required: required.contains(&name.as_str()),
+                default: part.get("default").cloned(),
                 doc: part.get("description").and_then(Value::as_str).unwrap_or_default().to_string(),
                 limits: limits::describe(part),
                 must_be_given: limits::is_required(part),

@@ -44,27 +44,21 @@
 /// - `shared`: the entities belong to the whole cluster and not to the caller's account.
 /// - `body(bytes)`: the request may be larger than 1 MiB.
 ///
-/// Three more modifiers keep upgrades safe:
-///
-/// - `extends(ReleasedRequest)` declares an [extension](crate::extension) of a released endpoint.
-/// - `replaces(ReleasedRequest)` declares an extension that takes every JSON call of a released handler.
-/// - `since(Format::V4)` refuses calls until that format is active. It is implied for extensions.
-///
-/// A whole table or a block of lines can share one `since`. The innermost one applies, also to an extension.
+/// An endpoint that is added to a running cluster has `since(Format(9))`, which refuses calls until that format is
+/// active. A whole table or a block of lines can share one `since`, and the innermost one applies.
 ///
 /// ```text
-/// endpoints! { greeter since(Format::V4):
+/// endpoints! { greeter since(Format(9)):
 ///     Command Greet(GreetRequest) -> GreetResponse, key name;
-///     since(Format::V5) {
+///     since(Format(10)) {
 ///         Query Count(CountRequest) -> CountResponse, key name;
 ///         Command Reset(ResetRequest) -> ResetResponse, key name;
 ///     }
 /// }
 /// ```
 ///
-/// The built-in services also declare *properties*, in brackets at the start of a line or before the table's colon. An
-/// extension has those of the endpoint that it extends. Properties are no part of the released API, and other services
-/// need none. `docs/internals/properties.md` explains them.
+/// The built-in services also declare *properties*, in brackets at the start of a line or before the table's colon.
+/// Other services need none. `docs/internals/properties.md` explains them.
 #[macro_export]
 macro_rules! endpoints {
     ($service:ident $(since($format:expr))? $([$($properties:tt)*])?: $($table:tt)*) => {
@@ -135,19 +129,6 @@ macro_rules! endpoints {
     (@modifiers ($service:tt $outer:tt $line:tt) $done:tt $consts:tt since($format:expr) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers ($service $outer [$format]) $done $consts $($rest)*);
     };
-    // `EXTENDS` goes first, where `@from_page` looks for it.
-    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*] {
-            const EXTENDS: Option<&'static str> = Some(<$released as $crate::Request>::ENDPOINT);
-            const PROPERTIES: &'static [$crate::endpoint::property::Property] = <$released as $crate::Request>::PROPERTIES;
-            $($consts)*
-        } $($rest)*);
-    };
-    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*] {
-            $($consts)* const REPLACES: bool = true;
-        } extends($released) $($rest)*);
-    };
     (@modifiers $s:tt [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
         $crate::endpoints!(@line $s [$($done,)*] $consts $($rest)*);
     };
@@ -166,7 +147,11 @@ macro_rules! endpoints {
                 Self::Response { $field, cursor }
             }
         }
-        $crate::endpoints!(@from_page $consts $resp, $field, $item);
+        impl From<(Vec<$item>, String)> for $resp {
+            fn from(($field, cursor): (Vec<$item>, String)) -> $resp {
+                Self { $field, cursor }
+            }
+        }
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::paged::<$req>(),] $($rest)*);
     };
     (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key new; $($rest:tt)*) => {
@@ -196,15 +181,6 @@ macro_rules! endpoints {
     (@keyed $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, $key:tt, $($rest:tt)*) => {
         $crate::endpoints!(@request $s $consts $kind $name $req, $resp, $words, $key);
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::of::<$req>(),] $($rest)*);
-    };
-    // An extension may share its response type with the released endpoint, which has this conversion already.
-    (@from_page {const EXTENDS $($consts:tt)*} $resp:ty, $field:ident, $item:ty) => {};
-    (@from_page $consts:tt $resp:ty, $field:ident, $item:ty) => {
-        impl From<(Vec<$item>, String)> for $resp {
-            fn from(($field, cursor): (Vec<$item>, String)) -> $resp {
-                Self { $field, cursor }
-            }
-        }
     };
     (@unkeyed Command) => { compile_error!("a Command needs a key: `, key field`"); };
     (@unkeyed Query) => { compile_error!("a Query needs a key: `, key field` (a pure function is `Local`)"); };

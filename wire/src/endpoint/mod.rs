@@ -7,6 +7,7 @@ mod macros;
 pub mod property;
 
 use crate::codec;
+use crate::coerce::Coercer;
 use crate::error::{Error, reasons};
 use crate::format::Format;
 use crate::limits::{self, Limits};
@@ -106,9 +107,8 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SENSITIVE: bool = false;
     /// Whether the endpoint only deletes data. It is then allowed on a full disk, so that users can free space.
     const FREES: bool = false;
-    /// Whether the endpoint can delete data. The console then asks for confirmation, and
-    /// [unknown fields](crate::unknown) are refused more readily. `FREES` implies this, and so does a name with a verb
-    /// such as `Delete`.
+    /// Whether the endpoint can delete data. The console then asks for confirmation. `FREES` implies this, and so does
+    /// a name with a verb such as `Delete`.
     const DESTRUCTIVE: bool = false;
     /// Whether the endpoint changes nothing, so that a read-only token may call it. A handler or stream must declare
     /// this.
@@ -120,12 +120,8 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SHARED: bool = false;
     /// The limit on the size of the request in the binary encoding.
     const BODY_BYTES_MAX: usize = BODY_BYTES_MAX;
-    /// The name of the released endpoint that this one [extends](crate::extension).
-    const EXTENDS: Option<&'static str> = None;
-    /// Whether this extension handles every JSON call of the released endpoint once the extension's format is active.
-    const REPLACES: bool = false;
     /// The format that must be active before this endpoint can be called.
-    const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
+    const SINCE: Format = Format(0);
     #[doc(hidden)]
     const TEXT: TextCodec = TextCodec::NONE;
     #[doc(hidden)]
@@ -152,7 +148,7 @@ pub type SetContext = fn(&[u8], &[u8]) -> Result<Vec<u8>, Error>;
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct TextCodec {
-    /// Encodes a request that has no unknown fields. It keeps big integers, and does not check limits.
+    /// Encodes a request that [`Endpoint::check_json`] accepts. It keeps big integers, and does not check limits.
     pub request: fn(&str) -> Option<Vec<u8>>,
     pub reply: fn(&[u8]) -> Option<String>,
 }
@@ -231,10 +227,6 @@ pub struct Erased {
     pub shared: bool,
     /// See [`Request::BODY_BYTES_MAX`].
     pub body_bytes_max: usize,
-    /// See [`Request::EXTENDS`].
-    pub extends: Option<&'static str>,
-    /// See [`Request::REPLACES`].
-    pub replaces: bool,
     /// See [`Request::SINCE`].
     pub since: Format,
     /// The default and maximum page size of a [`Kind::Gather`] endpoint.
@@ -248,7 +240,7 @@ pub struct Erased {
     pub schema_hash: fn() -> u64,
     /// Returns the entity that a binary request is about.
     pub key_of: fn(&[u8]) -> Result<Key, Error>,
-    /// Converts a request from strict JSON to binary. Use [`crate::coerce`] first for lenient JSON.
+    /// Converts a request from strict JSON to binary. For a caller's JSON, use [`Endpoint::read_json`].
     pub request_from_json: fn(Value) -> Result<Vec<u8>, Error>,
     pub request_to_json: fn(&[u8]) -> Result<Value, Error>,
     pub response_from_json: fn(Value) -> Result<Vec<u8>, Error>,
@@ -261,8 +253,14 @@ pub struct Erased {
     pub table_properties: &'static [Property],
     line_properties: &'static [Property],
     check: fn(&[u8], &Limits) -> Result<Key, Error>,
-    /// The limits are compiled on first use and shared between clones.
-    limits: Arc<OnceLock<Limits>>,
+    compiled: Arc<Compiled>,
+}
+
+/// What is compiled from the request's schema on first use, and shared between clones.
+#[derive(Default)]
+struct Compiled {
+    limits: OnceLock<Limits>,
+    schema: OnceLock<Coercer>,
 }
 
 impl Erased {
@@ -285,8 +283,6 @@ impl Erased {
             settles: R::SETTLES,
             shared: R::SHARED,
             body_bytes_max: R::BODY_BYTES_MAX,
-            extends: R::EXTENDS,
-            replaces: R::REPLACES,
             since: R::SINCE,
             limit: None,
             request: schema_of::<R>,
@@ -302,7 +298,7 @@ impl Erased {
             table_properties: R::TABLE_PROPERTIES,
             line_properties: R::PROPERTIES,
             check: check::<R>,
-            limits: Arc::default(),
+            compiled: Arc::default(),
         }
     }
 }
@@ -326,7 +322,12 @@ impl Endpoint {
 
     /// Returns the limits of the request's fields.
     pub fn limits(&self) -> &Limits {
-        self.limits.get_or_init(|| Limits::of(&(self.request)()))
+        self.compiled.limits.get_or_init(|| Limits::of(&(self.request)()))
+    }
+
+    /// Returns the compiled schema of the request.
+    pub fn request_schema(&self) -> &Coercer {
+        self.compiled.schema.get_or_init(|| Coercer::of(&(self.request)()))
     }
 
     /// Refuses a binary request that does not decode or has a field outside its limits. The ingress calls this once for
@@ -352,15 +353,9 @@ impl Endpoint {
         Err(reasons::UPGRADE_PENDING.refuse(detail).at(&self.id()))
     }
 
-    /// Returns the name that routes and token scopes use. For an extension, that is the name of the released endpoint.
-    pub fn public_name(&self) -> &'static str {
-        self.extends.unwrap_or(self.name)
-    }
-
-    /// Returns the id by which errors name the endpoint, such as `wallet.credit`. An extension has the id of the
-    /// released endpoint.
+    /// Returns the id by which errors name the endpoint, such as `wallet.credit`.
     pub fn id(&self) -> String {
-        format!("{}.{}", self.service, self.public_name()).to_lowercase()
+        format!("{}.{}", self.service, self.name).to_lowercase()
     }
 
     /// Returns the first line of the request type's doc comment.

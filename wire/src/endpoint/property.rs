@@ -1,17 +1,16 @@
 //! What an endpoint table tells the runtime about its endpoints, so that the runtime needs no list of services.
 //!
-//! This module is hidden because it is no part of the released API: the properties change with the runtime.
+//! This module is hidden because the properties change with the runtime.
 //! `services/properties.txt` shows those of every built-in endpoint.
 
 use super::Endpoint;
-use crate::codec;
+use crate::{Reason, codec};
 
 /// The longest name that [`Endpoint::subject`] returns.
 const SUBJECT_BYTES_MAX: u8 = 64;
 
 /// One word in the brackets of an endpoint table. Where it names a field, dots separate the levels of the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Property {
     // What a call can do.
     /// The reply can contain something that gives access: a secret, an environment, a session or a signed link.
@@ -24,8 +23,7 @@ pub enum Property {
     ContactsAnyServer,
     /// A call changes how later calls behave: code, schemas, indexes, rules, schedules, secrets or options.
     ChangesDefinitions,
-    /// A call can delete data. Unlike the modifier `destructive`, this refuses no unknown fields, so it can be added
-    /// to a released endpoint.
+    /// A call can delete data. Unlike the modifier `destructive`, this does not make the console ask first.
     Destroys,
     /// A call can replace a stored value, which is then lost.
     Overwrites,
@@ -37,11 +35,6 @@ pub enum Property {
     RunsActor,
     /// A call makes the code of a workflow run, now or later.
     RunsWorkflow,
-    /// If the field is null or empty, the call acts on everything or on a default. Such a value is reported, and is
-    /// refused if the sender has edition 2027.
-    NeverEmpty(&'static str),
-    /// The same also applies if the field is left out, as an undefined value of JavaScript is.
-    NeverOmitted(&'static str),
 
     // Who may call.
     /// The table is one of ours, so its endpoints can be granted only if they say so.
@@ -62,8 +55,9 @@ pub enum Property {
     AlsoAllowedWith(&'static [&'static str]),
     /// A scope or grant that names this other endpoint of the service also allows a call, which can do no more.
     AlsoAllowedBy(&'static str),
-    /// The extensions of the write can return stored data, so their callers must also be allowed this read.
-    ExtensionsNeed(&'static str),
+    /// A write that sets one of the fields can reveal stored data, so its caller must also be allowed the service's
+    /// `Read`.
+    NeedsReadWith(&'static [&'static str]),
     /// The endpoint of `account` does not need `admin`, as the others do.
     SelfService,
     /// MCP clients are told to ask their user before a call, although it only reads.
@@ -74,9 +68,15 @@ pub enum Property {
     AuditedRestoreStep,
 
     // How a request is read.
-    /// JSON callers reach the endpoint's extensions only where the addressed data has an edition after 2026. Elsewhere
-    /// their new fields stay unknown ones.
-    NeedsEdition,
+    /// Without a value in the field, the call acts on everything or on a default. A caller who means that leaves the
+    /// field out, so null and empty text are refused.
+    NeverEmpty(&'static str),
+    /// Works like [`Property::NeverEmpty`] for each field of one of these names, with the reason for refusing it.
+    Targets(&'static [(&'static str, Reason)]),
+    /// The `id` of a request, and those of the items of its lists, may be integers, which are read as text.
+    IntegerIds,
+    /// The update accepts and ignores these read-only fields of its item, so that a caller can send back what it read.
+    IgnoresReadOnly(&'static [&'static str]),
 
     // What the code of a package may ask for.
     /// Each installation has its own data in the service.

@@ -15,11 +15,11 @@ crate::endpoints! { demo:
 mod later {
     use crate::Format;
 
-    crate::endpoints! { later since(Format::V4):
+    crate::endpoints! { later since(Format(9)):
         Local First(First) -> First;
-        since(Format::V5) {
+        since(Format(10)) {
             destructive Handler Reset(Reset) -> First;
-            internal since(Format(6)) Handler WipeAll(WipeAll) -> First;
+            internal since(Format(11)) Handler WipeAll(WipeAll) -> First;
             frees Handler Logout(Logout) -> First;
         }
         Handler Dropdown(Dropdown) -> First;
@@ -34,7 +34,7 @@ mod later {
 
     #[test]
     fn the_innermost_since_declaration_sets_an_endpoints_format() {
-        assert_eq!(endpoints().iter().map(|endpoint| endpoint.since.0).collect::<Vec<_>>(), [4, 5, 6, 5, 4]);
+        assert_eq!(endpoints().iter().map(|endpoint| endpoint.since.0).collect::<Vec<_>>(), [9, 10, 11, 10, 9]);
     }
 
     #[test]

@@ -24,10 +24,6 @@
 mod bound;
 mod compile;
 mod constraints;
-#[deprecated(note = "renamed to `describe`")]
-pub fn words(schema: &Value) -> Vec<String> {
-    describe(schema)
-}
 
 mod describe;
 #[cfg(test)]

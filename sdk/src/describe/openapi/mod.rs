@@ -108,12 +108,11 @@ body, and the body wins. Forms (`application/x-www-form-urlencoded`) are accepte
 its field's type.
 
 In a request, a missing or `null` field takes its zero value. Names may be in camelCase, and numbers and booleans \
-may be strings. An unknown field is ignored and listed in the `Commons-Ignored-Fields` header, unless ignoring it \
-could change what the call acts on. It is then refused with 400, as every unknown field is with `Commons-Strict: \
-true`.
+may be strings. An unknown field is refused with 400. So is a null or empty value of a field that selects what the \
+call acts on, such as a wallet's `id`: leave the field out to get its default.
 
-In a reply, 64-bit integers are decimal strings, and fields with zero values are included. A field that was added to \
-an existing endpoint, and is not marked as required, may be absent.
+In a reply, 64-bit integers are decimal strings, and fields with zero values are included. A later release may add \
+fields, so ignore those that you do not know.
 
 Every error is the same JSON object. Its `reason` is a stable code, and its `outcome` says whether the call ran. If \
 the outcome is `unknown`, retry with the same `Idempotency-Key`, and the call takes effect only once.";

@@ -37,7 +37,6 @@ fn operation(
     if responses::may_be_stale(endpoint) {
         parameters.push(json!({"$ref": "#/components/parameters/Commons-Stale-Ok"}));
     }
-    parameters.push(json!({"$ref": "#/components/parameters/Commons-Strict"}));
     let by_get = if method == Method::Get { "ByGet" } else { "" };
     let mut out = json!({
         "operationId": format!("{}{}{by_get}", service.name, endpoint.name),
@@ -177,12 +176,6 @@ pub fn parameters() -> Value {
             "in": "header",
             "description": "The timeout of the call in milliseconds. The default is 10,000 and the maximum 60,000.",
             "schema": {"type": "integer", "minimum": 1},
-        },
-        "Commons-Strict": {
-            "name": "Commons-Strict",
-            "in": "header",
-            "description": "If `true`, every unknown field in the request is refused with 400 `unknown_field`.",
-            "schema": {"type": "boolean"},
         },
         "Commons-Stale-Ok": {
             "name": "Commons-Stale-Ok",

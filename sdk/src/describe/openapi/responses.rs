@@ -79,7 +79,6 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     let headers = [
         ("Commons-Idempotency-Kept-Seconds", takes_request_id(endpoint) && method == Method::Post),
         ("Commons-Stale", may_be_stale(endpoint)),
-        ("Commons-Ignored-Fields", true),
     ];
     let headers: Map<String, Value> = headers
         .into_iter()
@@ -159,11 +158,6 @@ pub fn headers() -> Value {
         "Commons-Idempotency-Kept-Seconds": {
             "description": "How long the reply is stored under the `Idempotency-Key`, counted from the first request.",
             "schema": {"type": "integer"},
-        },
-        "Commons-Ignored-Fields": {
-            "description": "The unknown request fields that were ignored, as up to 32 comma-separated paths such as \
-                `entries[].colour`. The header is absent if there were none.",
-            "schema": {"type": "string"},
         },
     })
 }

@@ -1,6 +1,6 @@
 //! The OpenAPI component schemas. Each type appears once, as `service.Type`, in the form that JSON callers see.
 
-use crate::describe::{Described, DescribedEndpoint, SINCE};
+use crate::describe::{Described, DescribedEndpoint};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use wire::limits::{self, keyword};
@@ -151,8 +151,8 @@ impl Seen<'_> {
         let required = match self.side {
             Side::Request => required(schema),
             Side::Reply => {
-                let released = properties.iter().filter(|(_, field)| field.get(SINCE).is_none());
-                released.map(|(name, _)| name.clone()).collect()
+                let present = properties.iter().filter(|(_, field)| !may_be_omitted(schema, field));
+                present.map(|(name, _)| name.clone()).collect()
             }
         };
         if !required.is_empty() {
@@ -208,4 +208,11 @@ fn words(out: &mut Map<String, Value>) {
     out.insert("type".into(), "string".into());
     out.insert("enum".into(), words);
     out.insert("description".into(), doc.into());
+}
+
+/// Returns whether a reply leaves an optional field out if it has no value. The schema then states no default for it.
+fn may_be_omitted(object: &Value, field: &Value) -> bool {
+    let has_null_type = field["type"].as_array().is_some_and(|types| types.contains(&json!("null")));
+    let has_null_choice = field["anyOf"].as_array().is_some_and(|choices| choices.contains(&json!({"type": "null"})));
+    object[wire::GROWABLE] == true && field.get("default").is_none() && (has_null_type || has_null_choice)
 }

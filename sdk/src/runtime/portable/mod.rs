@@ -146,12 +146,16 @@ impl AccountData {
         match row.table.as_str() {
             // A timer's command bypasses the checks on incoming calls, so an imported timer may name only a command
             // that the service itself could have scheduled.
-            TIMERS => match self.service.run(&wire::endpoint::decode::<Timer>(&row.content.0)?.endpoint) {
-                Some((endpoint, Run::Command(_))) if endpoint.internal && !endpoint.shared => Ok(()),
-                _ => Err(bad("a timer must run an internal command of its own entity")),
-            },
+            TIMERS => {
+                let timer: Timer = wire::endpoint::decode(&row.content.0)?;
+                match self.service.run(self.service.current_name(&timer.endpoint)) {
+                    Some((endpoint, Run::Command(_))) if endpoint.internal && !endpoint.shared => Ok(()),
+                    _ => Err(bad("a timer must run an internal command of its own entity")),
+                }
+            }
             JOBS => Ok(()),
             table if self.service.tables().iter().any(|declared| declared.name == table) => Ok(()),
+            table if self.service.migrates(table) => Ok(()),
             _ => Err(bad("this program has no such table")),
         }
     }
@@ -214,10 +218,3 @@ pub fn indexed_entity(service: &Service, key: &[u8]) -> Option<(String, String)>
 fn bad(why: &str) -> Error {
     reasons::BAD_BODY.refuse(why)
 }
-
-#[deprecated(note = "renamed to `due_key`")]
-pub use self::due_key as due_place;
-#[deprecated(note = "renamed to `AccountData`")]
-pub type Holding = AccountData;
-#[deprecated(note = "renamed to `ImportedRow`")]
-pub type Placed = ImportedRow;

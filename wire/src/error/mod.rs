@@ -1,6 +1,12 @@
 //! The error type that callers see, over every protocol.
 
+mod encoding;
+mod failed_at;
+
+pub use failed_at::{BadField, FailedAt};
+
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::borrow::Cow;
 use std::fmt;
 
@@ -28,8 +34,7 @@ pub enum Source {
 
 /// A failed call. Its JSON starts with `id`, `code`, `detail` and `status`, followed by `reason`, `outcome` and
 /// `source`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "WireError", from = "WireError")]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Error {
     /// The endpoint as `service.endpoint` in lower case, or `v1` for errors of the API itself.
     pub id: String,
@@ -43,53 +48,10 @@ pub struct Error {
     pub source: Source,
     /// The milliseconds after which a retry may succeed, or 0 if unknown. Over HTTP it is also sent as `Retry-After`.
     pub retry_after_ms: u32,
-}
-
-/// The serialized form of [`Error`], which adds the reason phrase of the status code.
-#[derive(Serialize, Deserialize)]
-struct WireError {
-    id: String,
-    code: u16,
-    detail: String,
-    #[serde(default)]
-    status: String,
-    #[serde(default)]
-    reason: String,
-    #[serde(default)]
-    outcome: Outcome,
-    #[serde(default)]
-    source: Source,
-    #[serde(default)]
-    retry_after_ms: u32,
-}
-
-impl From<Error> for WireError {
-    fn from(e: Error) -> WireError {
-        WireError {
-            status: phrase(e.code).to_string(),
-            id: e.id,
-            code: e.code,
-            detail: e.detail,
-            reason: e.reason.into_owned(),
-            outcome: e.outcome,
-            source: e.source,
-            retry_after_ms: e.retry_after_ms,
-        }
-    }
-}
-
-impl From<WireError> for Error {
-    fn from(e: WireError) -> Error {
-        Error {
-            id: e.id,
-            code: e.code,
-            detail: e.detail,
-            reason: e.reason.into(),
-            outcome: e.outcome,
-            source: e.source,
-            retry_after_ms: e.retry_after_ms,
-        }
-    }
+    /// The part of the request that was refused, if the service names one.
+    pub failed_at: Option<Box<FailedAt>>,
+    /// The value that the code of an endpoint or an actor has added to its refusal.
+    pub data: Option<Box<Value>>,
 }
 
 impl Error {
@@ -127,6 +89,30 @@ impl Error {
     pub fn retry_after_ms(mut self, ms: u32) -> Error {
         self.retry_after_ms = ms;
         self
+    }
+
+    /// Lets `set` fill in [`Error::failed_at`].
+    pub fn with_failed_at(mut self, set: impl FnOnce(&mut FailedAt)) -> Error {
+        let mut failed_at = self.failed_at.unwrap_or_default();
+        set(&mut failed_at);
+        self.failed_at = (*failed_at != FailedAt::default()).then_some(failed_at);
+        self
+    }
+
+    /// Sets [`Error::data`].
+    pub fn with_data(mut self, data: Option<Value>) -> Error {
+        self.data = data.map(Box::new);
+        self
+    }
+
+    /// Removes `failed_at` and `data`, which would mislead a caller whose own request was another one.
+    pub fn without_details(self) -> Error {
+        Error { failed_at: None, data: None, ..self }
+    }
+
+    /// Returns the status of the code's response, if that status is why the call failed.
+    pub fn failed_status(&self) -> Option<u16> {
+        self.failed_at.as_ref()?.status
     }
 
     /// Returns whether this is a *refusal*: a final decision of the service, which is stored like a reply. Any other
@@ -190,7 +176,7 @@ pub mod reasons {
     pub const BAD_BODY: Reason = Reason::bad_request("bad_body");
     /// A field is outside its [limits](crate::limits), and the service declares no reason of its own for that.
     pub const BAD_FIELD: Reason = Reason::bad_request("bad_field");
-    /// The request has a field that the endpoint lacks, and ignoring it is not safe. See [`crate::unknown`].
+    /// The request has a field that the endpoint lacks. See [`crate::fields`].
     pub const UNKNOWN_FIELD: Reason = Reason::bad_request("unknown_field");
     /// The call needs a format that becomes active only when every node of the cluster has been upgraded.
     pub const UPGRADE_PENDING: Reason = Reason::unavailable("upgrade_pending");

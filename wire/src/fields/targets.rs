@@ -1,7 +1,7 @@
 //! Finds the targets (fields that select what a call acts on) and filters that a request leaves out, and decides
-//! whether an unknown field was meant as one of them.
+//! whether an unknown field was meant as one of them. This only improves the message of a refusal.
 
-use super::Object;
+use super::objects::Object;
 use crate::coerce::Coercer;
 use crate::coerce::shape::{Field, Shape};
 use crate::names::{self, has, words};
@@ -33,8 +33,6 @@ pub struct Targets {
     /// The missing targets of nested objects. Each has its name without separators and its path, such as `project` and
     /// `file.project`.
     nested: Vec<(String, String)>,
-    /// Whether the call is destructive and has no fields, so that it always acts on everything.
-    destroys_all: bool,
 }
 
 struct Target {
@@ -49,8 +47,6 @@ struct Target {
     /// If the field is a filter, the other stems that callers may use for it: its first word (`email` for
     /// `email_prefix`), and any synonym of "query" if the endpoint has no query field.
     filter_words: String,
-    /// Whether the call is destructive and falls back to a default or to "all" without this field.
-    widens: bool,
 }
 
 impl Targets {
@@ -89,14 +85,11 @@ impl Targets {
                     stem: names::stem(&words, &service),
                     is_id: last == "id",
                     is_subject: is_key(field) && !creates || is_lookup,
-                    // The endpoint's own limits refuse a request that lacks a required field.
-                    widens: destroys && selects && !field.must_be_given,
                     joined,
                 });
             }
         }
-        let destroys_all = destroys && object.message.fields.is_empty();
-        Targets { service, missing, nested: nested(schema, object), destroys_all }
+        Targets { service, missing, nested: nested(schema, object) }
     }
 
     /// Returns the missing target that the unknown field `name` probably stands for.
@@ -121,19 +114,6 @@ impl Targets {
         let target = tests.iter().find_map(|test| self.missing.iter().find(|target| test(target)));
         let nested = || self.nested.iter().find(|(name, _)| *name == joined || *name == stem).map(|(_, path)| path);
         target.map(|target| &target.name).or_else(nested).cloned()
-    }
-
-    /// Returns advice for the caller if the call is destructive and omits a target, which then falls back to its
-    /// default or to "all".
-    pub fn destructive_default(&self) -> Option<String> {
-        if self.destroys_all {
-            return Some("this call takes no fields and deletes everything that it covers; remove the field".into());
-        }
-        let widening = self.missing.iter().filter(|target| target.widens);
-        let names: Vec<String> = widening.map(|target| format!("`{}`", target.name)).collect();
-        (!names.is_empty()).then(|| {
-            format!("did you mean {}? Without it, this call deletes a default target or everything", names.join(" or "))
-        })
     }
 }
 
