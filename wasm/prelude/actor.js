@@ -2,13 +2,12 @@
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
 import { keepUndefined } from "../../client/typescript/ids.js";
-import { endTimers, noticePrivateField, reportLostChanges } from "./actor-losses.js";
+import { noticePrivateField, refuseLostChanges } from "./actor-losses.js";
 import { describe } from "./console.js";
-import { rules } from "./edition.js";
 import { jsonOf } from "./encoding.js";
-import { afterJobs, edition, host, unhandled } from "./host.js";
+import { afterJobs, cancelLostTimers, hasTimers, host, unhandled } from "./host.js";
 import { checkedOptions } from "./refusal-options.js";
-import { LossError, changedPrivateFields, isRecord, reportLoss, store, storeArgument, toJson, watchFields } from "./stored.js";
+import { LossError, changedPrivateFields, isRecord, store, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
@@ -22,7 +21,7 @@ const DETAIL_CHARS_MAX = 1000;
 const LIST_MAX = 1000;
 
 /** @typedef {{ id: string, method: string, args: unknown, user: object | null, sender: string }} Message */
-/** @typedef {{ class: string, key: string, state: any, state_version: number, messages: Message[], can_clear: boolean }} Turn */
+/** @typedef {{ class: string, key: string, state: any, state_version: number, messages: Message[] }} Turn */
 /** @typedef {Record<"sends" | "timers" | "calls" | "events", string[]>} Effects Each effect is JSON text. */
 /** @typedef {Map<string, string>} Writes The JSON text of changed rows by key. `null` is a deleted row. */
 /**
@@ -101,7 +100,7 @@ class Actor {
   send(target, key, method, args) {
     const name = typeof target === "function" ? target.name : target;
     const send = { class: text(name, "a class"), key: text(key, "a key"), method: text(method, "a method"), args };
-    scopeOf(this).effects.sends.push(storeArgument(send, "a message"));
+    scopeOf(this).effects.sends.push(store(send, "a message"));
   }
 
   /** @param {number} seconds @param {string} method @param {unknown} [args] @param {{ name?: string }} [options] */
@@ -112,7 +111,7 @@ class Actor {
     // Timers that are due together fire in the order of their names.
     name = text(name ?? `${message.id}-${String(effects.timers.length).padStart(4, "0")}`, "a timer's name");
     const timer = { name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args };
-    effects.timers.push(storeArgument(timer, "a timer"));
+    effects.timers.push(store(timer, "a timer"));
     return name;
   }
 
@@ -127,8 +126,8 @@ class Actor {
    */
   call(service, endpoint, request = {}, { reply, context } = {}) {
     const names = { service: text(service, "a service"), endpoint: text(endpoint, "an endpoint") };
-    request = keepUndefined(service, endpoint, request, edition);
-    if (context !== undefined && rules().refusesLosses) store(context, "a call's context");
+    request = keepUndefined(service, endpoint, request);
+    if (context !== undefined) store(context, "a call's context");
     const call = { ...names, request, reply: reply === undefined ? "" : ownMethod(this, reply), context };
     scopeOf(this).effects.calls.push(toJson(call, "a call"));
   }
@@ -138,28 +137,23 @@ class Actor {
     scopeOf(this).effects.events.push(toJson({ name: text(name, "an event's name"), data }, "an event"));
   }
 
-  /** Deletes the actor's state, rows, timers and events when this message is committed. @param {unknown} actor */
-  static clear(actor) {
-    if (!(actor instanceof Actor)) throw new TypeError("Actor.clear takes the actor: write Actor.clear(this)");
-    const scope = scopeOf(actor);
-    if (!scope.turn.can_clear) throw new Error("an actor can be cleared once every node has been upgraded");
-    scope.cleared = toJson(Reflect.get(actor, "state"), "the state");
-  }
-}
-
-/** The members that an actor has since edition 2027. */
-class Actor2027 extends Actor {
-  /** @param {never[]} args */
+  /** Deletes the actor's state, rows, timers and events when this message is committed. @param {never[]} args */
   clear(...args) {
     // Neither `this.clear(key)` nor a dispatcher's `this[name](args)` means that everything should go.
     if (args.length) throw new TypeError("this.clear() deletes all of the actor's data, and takes no arguments");
-    Actor.clear(this);
+    scopeOf(this).cleared = toJson(Reflect.get(this, "state"), "the state");
+  }
+
+  /** Stored scripts may call this instead of the method. @param {unknown} actor */
+  static clear(actor) {
+    if (!(actor instanceof Actor)) throw new TypeError("Actor.clear takes the actor: write this.clear()");
+    Actor.prototype.clear.call(actor);
   }
 }
 
-/** Gives a class the members of its edition. @param {unknown} root The last of the class's own prototypes. */
+/** Gives a class the members of `Actor`. @param {unknown} root The last of the class's own prototypes. */
 function addMembers(root) {
-  Object.setPrototypeOf(root, (rules().hasClearMethod ? Actor2027 : Actor).prototype);
+  Object.setPrototypeOf(root, Actor.prototype);
 }
 
 /** An actor's ordered map. Reads see the writes that are not committed yet. */
@@ -251,7 +245,7 @@ function ownMethod(actor, method) {
 
 /** @param {object} prototype @returns {object[]} The prototypes that the script has defined, from the class upwards. */
 function ownPrototypes(prototype) {
-  const isBuiltIn = !prototype || prototype === Object.prototype || prototype === Actor.prototype || prototype === Actor2027.prototype;
+  const isBuiltIn = !prototype || prototype === Object.prototype || prototype === Actor.prototype;
   return isBuiltIn ? [] : [prototype, ...ownPrototypes(Object.getPrototypeOf(prototype))];
 }
 
@@ -349,7 +343,7 @@ async function handle(Class, scope, stored, from) {
     const defaults = merges && initial !== null ? Object.keys(isRecord(initial) ? initial : {}) : undefined;
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
-    else if (from > 0 && from < version) reportLoss(`a state of version ${from} is marked as version ${version} as it is, because the class has no upgrade method`);
+    else if (from > 0 && from < version) throw new LossError(`a state of version ${from} is marked as version ${version} as it is, because the class has no upgrade method`);
     if (merges && isRecord(state) && isRecord(actor.state)) actor.state = { ...actor.state, ...state };
     else if (state !== null || (!merges && from > 0)) actor.state = state;
     const changedFields = watchFields(actor);
@@ -363,14 +357,14 @@ async function handle(Class, scope, stored, from) {
         if (reads.size) await Promise.allSettled(reads);
         await afterJobs();
       } while (reads.size);
-      lostTimers = endTimers(method);
+      if (hasTimers()) lostTimers = cancelLostTimers(`the method ${method}`, "await them, or use this.after");
     }
     if (unhandled.size) throw [...unhandled.values()][0];
     if (lostTimers) throw lostTimers;
     if (scope.cleared && scope.cleared !== toJson(actor.state, "the state")) throw afterClear("the state is changed");
     // A predicate that returns `undefined` for an unknown user must refuse that user.
     if (method === "watch") result = Boolean(result);
-    else if (!scope.cleared) reportLostChanges(actor, changedFields(), defaults);
+    else if (!scope.cleared) refuseLostChanges(actor, changedFields(), defaults);
     return { result: toJson(result, "the result"), state: scope.cleared ? "null" : store(actor.state, "the state") };
   } finally {
     handling = undefined;
@@ -473,7 +467,7 @@ async function runTurn({ Class, root, methods, privateFields }, turn, env) {
 export function answerActorRequest(exports, body, env) {
   if (!body) {
     const described = [...classesOf(exports)].map(describeClass);
-    if (rules().refusesLosses) classesOf(exports).forEach(refuseLosses);
+    classesOf(exports).forEach(refuseLosses);
     return Promise.resolve(JSON.stringify(described));
   }
   /** @type {Turn} */

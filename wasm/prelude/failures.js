@@ -46,7 +46,7 @@ const cut = (text) => text.slice(0, TEXT_CHARS_MAX).replace(/\p{Surrogate}/gu, "
 export const textOf = (error) => cut(host("map_trace", "", cut(describe(error))));
 
 /** @param {any} error @returns {any[]} The error and its causes. */
-export function chainOf(error) {
+function chainOf(error) {
   const chain = [];
   for (let cause = error; cause && chain.length < 8; cause = cause.cause) chain.push(cause);
   return chain;
@@ -62,7 +62,7 @@ export function unawaitedFailure() {
   if (!unhandled.size) return null;
   const errors = [...unhandled.values()];
   const error = errors.find((one) => !isCancellation(one)) ?? errors[0];
-  return { error: `nothing has awaited this failure: ${textOf(error)}`, step: stepErrorOf(error)?.step ?? "" };
+  return { error: `nothing has awaited this failure: ${textOf(error)}`, step: stepErrorOf(error)?.step ?? "", breaks_rule: true };
 }
 
 /** @param {Thrown["chain"]} chain @returns {any} */

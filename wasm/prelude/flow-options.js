@@ -2,7 +2,7 @@
 
 import { encode } from "./encoding.js";
 import { Response } from "./fetch.js";
-import { store, storeArgument, toJson } from "./stored.js";
+import { store, toJson } from "./stored.js";
 
 const TIMEOUT_SECONDS_MAX = 900;
 const SIGNALS_MAX = 16;
@@ -22,10 +22,11 @@ const UNITS = [
 /**
  * Refuses a misspelt option, because a step that was meant to run once would otherwise be repeated.
  * @param {any} options @param {string[]} names @param {string} what
+ * @param {string[]} ignored The options that are accepted but not offered.
  */
-export function known(options, names, what) {
+export function known(options, names, what, ignored = []) {
   if (typeof options !== "object" || !options) throw new TypeError(`${what}: the options must be an object`);
-  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  const unknown = Object.keys(options).find((name) => !names.includes(name) && !ignored.includes(name));
   if (unknown) throw new TypeError(`${what}: there is no option ${unknown}. Use ${names.join(", ")}`);
   return options;
 }
@@ -80,7 +81,7 @@ export function resultOf(result, step = undefined, mayBeLarge = false) {
 
 /** Returns a copy of an input, which later code cannot change. @param {unknown} input @param {string} what */
 export function inputOf(input, what) {
-  const json = storeArgument(input, `the input of ${what}`);
+  const json = store(input, `the input of ${what}`);
   if (json.length > CHARS_MAX.result) throw new RangeError(`the input of ${what} is too large: it may have 56 KiB of JSON`);
   return JSON.parse(json);
 }

@@ -1,16 +1,18 @@
 // Runs one attempt of a workflow's step, once the replay has reached it.
 
 import { hasReads } from "./bodies.js";
-import { rules } from "./edition.js";
 import { failureOf, textOf } from "./failures.js";
 import { resultOf } from "./flow-options.js";
 import { fireTimersWithoutCalls, hasCalls, hasRequests, hasScriptTimers, unhandled } from "./host.js";
+
+/** The service fails the run for an error with this reason, and withholds it from the code, whose `catch` could pay again. */
+const FAILED_AFTER_RETURN = "failed_after_return";
 
 /** @typedef {{ name: string, key: string, attempt: number, once: boolean }} Attempt */
 
 /**
  * Throws if work has failed unnoticed, or would never be done. A timer without an effect, such as that of a timeout which
- * was not cleared, must not fail the step, because a `catch` would then undo work that has succeeded.
+ * was not cleared, must not fail the step, because that would fail a run whose work has succeeded.
  * @param {() => string} result Returns the step's result as JSON text. @param {() => Promise<void>} settle
  */
 async function checkForLostWork(result, settle) {
@@ -41,9 +43,10 @@ export async function runStep({ work, large }, { name, key, attempt }, idle) {
     hasReturned = true;
     json = resultOf(result, name, large);
     await settle();
-    if (rules().refusesLosses) await checkForLostWork(() => resultOf(result, name, large), settle);
+    await checkForLostWork(() => resultOf(result, name, large), settle);
   } catch (error) {
     described = failureOf(error, hasReturned);
+    if (hasReturned) described.failure.reason = FAILED_AFTER_RETURN;
     await settle();
   }
   const [unawaited] = [...unhandled.values()].slice(0, 1).map(textOf);

@@ -2,7 +2,6 @@
 // and `Math.random` repeat, and whatever cannot repeat is refused.
 
 import { host, replaceHost } from "./host.js";
-import { followRaces } from "./races.js";
 
 /** A generator of numbers from 0 to below 1 (sfc32). */
 class Random {
@@ -43,13 +42,10 @@ class Random {
 /**
  * Confines the script until `release` is called. The caller sets the time, and whether log lines are dropped.
  * @param {string} seed @param {(error: Error) => void} onMistake
- * @param {(reading: import("./changes.js").Reading) => void} [onReading] It is called before the script gets the value.
- *   Without it, races are not followed.
  */
-export function confine(seed, onMistake, onReading) {
+export function confine(seed, onMistake) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
-  const releaseRaces = onReading && followRaces(() => onReading("winner"));
   // A step may call a function that the workflow took before, as in `const { now } = Date`.
   let isReleased = false;
   const environment = {
@@ -61,7 +57,6 @@ export function confine(seed, onMistake, onReading) {
       Object.assign(globalThis, real);
       [Date.now, Math.random] = [realNow, realRandom];
       replaceHost(realHost);
-      releaseRaces?.();
     },
   };
   /** @param {string} message @returns {never} */
@@ -76,15 +71,8 @@ export function confine(seed, onMistake, onReading) {
     return operation === "log" && environment.isSilent ? undefined : realHost(operation, ...args);
   });
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
-  const now = () => {
-    if (isReleased) return realNow();
-    onReading?.("time");
-    return environment.now;
-  };
-  const random = () => {
-    onReading?.("draw");
-    return environment.random.next();
-  };
+  const now = () => (isReleased ? realNow() : environment.now);
+  const random = () => environment.random.next();
   [Date.now, Math.random] = [now, random];
   const fixed = new Proxy(Date, {
     construct: (target, args, subclass) => Reflect.construct(target, args.length ? args : [now()], subclass),

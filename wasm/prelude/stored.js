@@ -1,6 +1,5 @@
 // Turns the values of actors and workflows into JSON, and tells their author what will not come back as it was.
 
-import { rules } from "./edition.js";
 import { host } from "./host.js";
 
 /** Begins a log line that is kept once for each version. It equals `logs::CHANGED_BY_STORING` in the guest crate. */
@@ -27,15 +26,6 @@ export function notice(text) {
 
 /** Something would not come back as the code has left it. */
 export class LossError extends TypeError {}
-
-/**
- * Throws for something that storing would change or lose, or only logs it if the edition allows that.
- * @param {string} text
- */
-export function reportLoss(text) {
-  if (rules().refusesLosses) throw new LossError(text);
-  notice(text);
-}
 
 /** @param {unknown} value @returns {value is Record<string, unknown>} */
 export const isRecord = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
@@ -73,16 +63,10 @@ function isPlain(value, levels) {
 export const toJson = (value, what) => serialise(value, what, false, 0);
 
 /**
- * Works like `toJson` for a value that the same code reads again, and reports each part that comes back changed.
+ * Works like `toJson` for a value that the same code reads again, and also throws if a part would come back changed.
  * @param {unknown} value @param {string} what @param {string} [place] What the log calls the value.
  */
 export const store = (value, what, place = what) => serialise(value, what, place, 0);
-
-/**
- * Works like `store` for the argument of a later message or run. It logs nothing, because that would fail released tests.
- * @param {unknown} value @param {string} what
- */
-export const storeArgument = (value, what) => (rules().refusesLosses ? store(value, what) : toJson(value, what));
 
 /**
  * @param {unknown} value @param {string} what @param {string | false} place @param {number} depth The errors around it.
@@ -111,9 +95,10 @@ function serialise(value, what, place, depth) {
     const change = changeOf(this[name], part);
     if (change) {
       const field = (lists.get(this) ?? name).slice(0, 64);
+      const text = `${field && `the field ${field} of `}${place} holds ${change}`;
       // Text that was cut within a character is damaged already, and only some inputs would show that.
-      const report = typeof this[name] === "string" ? notice : reportLoss;
-      report(`${field && `the field ${field} of `}${place} holds ${change}`);
+      if (typeof this[name] !== "string") throw new LossError(text);
+      notice(text);
     }
     return part;
   }

@@ -8,16 +8,13 @@
 // such a copy, and has only the rows that have changed since. A step runs in a copy from when it was asked for, so it
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
-import { Changes } from "./changes.js";
-import { rules, useEditionOfRun } from "./edition.js";
-import { ExactHistory, keyOf } from "./exact-history.js";
-import { StepError, StepMistake, chainOf, isCancellation, stepErrorOf, textOf, unawaitedFailure } from "./failures.js";
+import { StepError, StepMistake, isCancellation, stepErrorOf, textOf, unawaitedFailure } from "./failures.js";
 import { DAY, inputOf, known, nameOf, resultOf, secondsOf, signalsOf, timeoutOf } from "./flow-options.js";
 import { runStep } from "./flow-step.js";
-import { History, hasEffects } from "./history.js";
+import { History, keyOf } from "./history.js";
 import { host, unhandled } from "./host.js";
-import { LostSignals, follow } from "./races.js";
 import { confine } from "./replay.js";
+import { LossError } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const WORKFLOW_ENTRYPOINT = "commons:workflow";
@@ -27,10 +24,6 @@ const STEPS_MAX = 1000;
 const CHECKPOINT_FROM_STEPS = 8;
 /** The service starts at most this many steps at a time. */
 const PARALLEL_STEPS_MAX = 16;
-/** The most results that a replay gives to see what follows its added steps. */
-const LOOK_AHEAD_MAX = 200;
-/** The stack of each error that is made after a pretended result, and so may be due to it. */
-const AFTER_PRETENCE = "after a pretended result";
 const WARNINGS_MAX = 5;
 const UNREPEATABLE =
   "the script's top level uses the time, random values or a call, or the workflow measures real time outside a step. " +
@@ -48,27 +41,28 @@ const CONCURRENCY_MAX = 1000;
  * @property {unknown} input
  * @property {number} time When the run started.
  * @property {string} seed
- * @property {number} edition The edition of the run, or 0 for the default.
  * @property {Row[]} history The rows that have finished.
  * @property {Row[]} unfinished
- * @property {number[]} removed The orders of the rows that are known to be gone from this code.
  * @property {string} checkpoint The checkpoint to continue from, if any.
  * @property {number | null} replayed The order of the last step that an earlier replay has seen.
  * @property {Attempt | null} step
  */
 
+/** The function has asked for a signal that an earlier wait would take. */
+class OpenWaitError extends Error {}
+
 class Workflow {
-  /** @param {Function} body @param {{ keep?: unknown, pinned?: unknown }} [options] */
+  /** @param {Function} body @param {{ keep?: unknown, concurrency?: number, pinned?: unknown }} [options] */
   constructor(body, options = {}) {
     if (typeof body !== "function") throw new TypeError("workflow takes a function: async (flow, input) => ...");
-    const { keep = 30 * DAY, concurrency, pinned } = known(options, ["keep", "concurrency", "pinned"], "workflow");
+    // Stored scripts may have the option `pinned`, which only a deploy refuses.
+    const { keep = 30 * DAY, concurrency } = known(options, ["keep", "concurrency"], "workflow", ["pinned"]);
     if (concurrency !== undefined && !(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= CONCURRENCY_MAX)) {
       throw new RangeError(`workflow: concurrency is a whole number from 1 to ${CONCURRENCY_MAX}`);
     }
     this.concurrency = concurrency;
     this.body = body;
-    this.isPinned = Boolean(pinned);
-    this.refusesPin = pinned === false;
+    this.hasPinned = options.pinned !== undefined;
     this.keepSeconds = Math.ceil(secondsOf(keep, "workflow: keep"));
     if (this.keepSeconds < 1 || this.keepSeconds > 365 * DAY) throw new RangeError('workflow: keep is "1s" to "365d"');
   }
@@ -114,16 +108,11 @@ class Replay {
   #checkpoint;
   /** The `draws` of the rows whose results it has got for the first time, by their keys. @type {[string, number][]} */
   #draws = [];
-  /** Their `readings`. @type {[string, number][]} */
-  #readings = [];
-  #lostSignals = rules().waitsStayOpen ? undefined : new LostSignals();
+  history = new History();
 
   /** @param {RunRequest} request */
   constructor(request) {
-    const changing = rules().pinsRuns ? undefined : new History(request.time);
-    this.history = changing ?? new ExactHistory(request.time);
-    this.changes = changing && new Changes(changing, [...request.history, ...request.unfinished], request.removed);
-    this.environment = confine(request.seed, (error) => (this.mistake ??= error), changing && ((reading) => this.#read(reading)));
+    this.environment = confine(request.seed, (error) => (this.mistake ??= error));
     this.environment.now = request.time;
     this.environment.isSilent = request.step !== null || request.replayed !== null;
   }
@@ -151,11 +140,10 @@ class Replay {
 
   /** Gives the function its results, until there are no more or it reaches the request's step. @param {RunRequest} request */
   async advance(request) {
-    [this.#draws, this.#readings] = [[], []];
+    this.#draws = [];
     for (;;) {
       await idle();
       this.#checkpoint = undefined;
-      this.mistake ??= this.changes?.swap();
       if (this.mistake || (request.step && this.stepOf(request.step))) return;
       if (this.#goesPastEnd()) this.passedEnd ??= { json: endOf(this), after: this.history.place };
       const next = this.end && !this.passedEnd ? undefined : this.history.next();
@@ -174,7 +162,6 @@ class Replay {
       const { row } = next;
       const isNew = row.draws === null && row.order > (request.replayed ?? 0);
       if (isNew) this.#draws.push([keyOf(row), this.environment.random.draws]);
-      if (isNew && this.changes && !next.isAdded) this.#readings.push([keyOf(row), this.changes.readings]);
       this.environment.isSilent = request.step !== null || !isNew;
       this.#give(next, row);
     }
@@ -183,56 +170,16 @@ class Replay {
   /** Returns whether the function has ended, but its other branches may still fail or have something to undo. */
   #goesPastEnd() {
     if (!this.end) return false;
-    return "error" in this.end ? rules().cancellationPersists && isCancellation(this.end.error) : rules().refusesLosses;
+    return !("error" in this.end) || isCancellation(this.end.error);
   }
 
   /** @param {import("./history.js").Entry} entry @param {Row} row */
   #give(entry, row) {
     // New code that draws more or fewer numbers does not shift those after this result.
-    if (row.draws !== null && !entry.isAdded) this.environment.random.seek(row.draws);
+    if (row.draws !== null) this.environment.random.seek(row.draws);
     if (row.kind === "step") this.#steps.delete(row.name);
-    if (row.is_pretended) Reflect.set(Error, "prepareStackTrace", () => AFTER_PRETENCE);
-    this.environment.now = this.history.now;
-    this.changes?.noteResult(entry);
-    this.#lostSignals?.noteResult(row.result === null ? undefined : entry.fields.signal);
+    this.environment.now = Math.max(this.environment.now, row.time);
     entry.settle(row);
-  }
-
-  /** @param {import("./changes.js").Reading} reading @returns {void} */
-  #read(reading) {
-    const removed = this.changes?.noteReading(reading);
-    if (!removed) return;
-    this.environment.now = this.history.now = Math.max(this.history.now, removed.time);
-    if (removed.draws !== null) this.environment.random.seek(removed.draws);
-  }
-
-  /**
-   * Returns the reply to send instead of the progress, if new code has changed the run's past. To find out, it may go on
-   * with pretended results, so this instance must not be used afterwards.
-   */
-  async objection() {
-    const { changes, history } = this;
-    if (!changes || !(history instanceof History)) return undefined;
-    const fresh = [...history.open.values()].filter((entry) => !entry.row && hasEffects(entry));
-    const wasPaused = history.isPaused && !this.end;
-    this.environment.isSilent = true;
-    for (let given = 0; wasPaused && !this.end && !this.mistake && changes.isUndecided(fresh); given++) {
-      if (given === LOOK_AHEAD_MAX) return undefined;
-      let next = history.next();
-      if (history.isPaused) {
-        history.pretend();
-        next = history.next();
-      }
-      if (!next?.row) break;
-      this.#give(next, next.row);
-      await idle();
-    }
-    // Code that stumbles over a pretended result shows nothing about the rows that it has not reached.
-    const hasStumbled = this.mistake || (wasPaused && this.end && "error" in this.end && this.end.error instanceof TypeError);
-    const removed = hasStumbled ? [] : changes.newlyRemoved();
-    if (removed.length) return JSON.stringify({ removed });
-    const error = changes.swap() ?? (hasStumbled ? undefined : changes.divergence(fresh) ?? changes.disorder());
-    return error && JSON.stringify({ end: { error: error.message } });
   }
 
   /** Returns an attempt's step, if the replay has reached it. @param {Attempt} attempt */
@@ -245,11 +192,9 @@ class Replay {
   /** Returns what the service must know of the replay, apart from how the function has ended. */
   progress() {
     const open = [];
-    const errors = [...unhandled.values()];
     // Rows that a cancellation holds back must not use up the places of protected ones.
     const counts = { protected: { pending: 0, children: 0 }, others: { pending: 0, children: 0 } };
-    for (const { kind, name, after, fields, uses, row, isAdded } of this.history.open.values()) {
-      if (this.end && row?.error && uses?.isWanted()) errors.push(new StepError(name, row.error));
+    for (const { kind, name, after, fields, row } of this.history.open.values()) {
       if (row?.order) continue;
       if (kind === "child" && row && row.status !== "pending") continue;
       const count = fields.is_protected || row?.is_protected ? counts.protected : counts.others;
@@ -258,16 +203,13 @@ class Replay {
       const isKnownStep = row && kind === "step" && !this.end;
       if (isKnownStep && (row.status !== "pending" || ++count.pending > PARALLEL_STEPS_MAX)) continue;
       const checkpoint = kind === "step" ? this.#steps.get(name)?.checkpoint : undefined;
-      const loss = kind === "signal" && uses && !uses.isWanted() ? { is_lost: true, has_handler: uses.derived.length > 0 } : {};
-      open.push({ kind, name, after, ...fields, ...omitted, ...loss, is_added: Boolean(isAdded), checkpoint });
+      open.push({ kind, name, after, ...fields, ...omitted, checkpoint });
     }
-    const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
+    const unawaited = [...unhandled.values()].filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
-    const unrepeatable = host("is_unrepeatable") ? [UNREPEATABLE] : [];
+    const warnings = host("is_unrepeatable") ? [UNREPEATABLE] : [];
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
-    const { isPaused } = this.history;
-    const warnings = isPaused ? [] : [...(this.#lostSignals?.warnings() ?? []), ...(this.changes?.doubts() ?? []), ...unrepeatable].slice(0, WARNINGS_MAX);
-    return { open, unawaited, warnings, draws: this.#draws, readings: this.#readings, is_paused: isPaused, checkpoint: this.#checkpoint };
+    return { open, unawaited, warnings, draws: this.#draws, checkpoint: this.#checkpoint };
   }
 
   /** @param {unknown} given @param {unknown} work @param {object} options */
@@ -286,7 +228,7 @@ class Replay {
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
     Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large), afresh: retry === "afresh" });
-    Object.assign(policy, { outlasts_outages: rules().outlastsOutages && !once && Reflect.get(options, "retries") === undefined });
+    Object.assign(policy, { outlasts_outages: !once && Reflect.get(options, "retries") === undefined });
     this.#steps.set(name, { work, once: policy.once, large: Boolean(large) });
     this.#latest.push(name);
     return this.#ask("step", name, { policy, is_protected: cancellable === false });
@@ -322,8 +264,7 @@ class Replay {
     if (isDate && Number.isNaN(duration.getTime())) throw new RangeError("flow.sleep: the date is invalid");
     const fields = { ...end, is_protected: cancellable === false };
     const shown = isDate ? "until" : typeof duration === "number" ? `${duration}s` : duration;
-    if (name === undefined || name === null) return this.#ask("sleep", nameOf(shown, "flow.sleep"), fields, "askUnnamed");
-    return this.#ask("sleep", this.history.numbered("sleep", nameOf(name, "flow.sleep")), fields);
+    return this.#ask("sleep", this.history.numbered("sleep", nameOf(name ?? shown, "flow.sleep")), fields);
   }
 
   /** @param {unknown} given A signal, or a list of them. @param {object} options */
@@ -331,7 +272,7 @@ class Replay {
     const { name, signals } = signalsOf(given);
     const { timeout, cancellable } = known(options, ["timeout", "cancellable"], "flow.waitFor");
     const seconds = timeout === undefined ? null : secondsOf(timeout, "flow.waitFor: timeout");
-    if (rules().waitsStayOpen && !this.passedEnd) this.#refuseOpenWait(signals);
+    if (!this.passedEnd) this.#refuseOpenWait(signals);
     const named = Array.isArray(given) ? { any_of: signals } : { signal: name };
     return this.#ask("signal", this.history.numbered("signal", name), { ...named, seconds, is_protected: cancellable === false });
   }
@@ -344,15 +285,15 @@ class Replay {
       const signal = signals.find((name) => name === fields.signal || fields.any_of?.includes(name));
       if (!signal) continue;
       const advice = 'Await that promise again, or replace a race with flow.waitFor(["a", "b"], { timeout })';
-      throw new Error(`flow.waitFor: the signal "${signal}" still has an open wait, which would take it. ${advice}`);
+      throw new OpenWaitError(`flow.waitFor: the signal "${signal}" still has an open wait, which would take it. ${advice}`);
     }
   }
 
   /**
-   * @param {Kind} kind @param {string} name @param {object} fields @param {"ask" | "askUnnamed"} match
+   * @param {Kind} kind @param {string} name @param {object} fields
    * @returns {Promise<unknown>}
    */
-  #ask(kind, name, fields, match = "ask") {
+  #ask(kind, name, fields) {
     if (this.history.asked.size >= STEPS_MAX) {
       throw new RangeError(`too many steps: a run may have ${STEPS_MAX} steps, sleeps and waits in total`);
     }
@@ -361,11 +302,7 @@ class Replay {
     const promise = new Promise((resolve, reject) => {
       settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
     });
-    /** @type {import("./history.js").Entry} */
-    const entry = { kind, name, fields, uses: rules().waitsStayOpen ? undefined : follow(promise), settle };
-    this.changes?.noteAsked(entry);
-    this.#lostSignals?.noteAsked(entry.fields.signal);
-    this.history[match](entry);
+    this.history.ask({ kind, name, fields, settle });
     return promise;
   }
 }
@@ -382,8 +319,8 @@ function endOf({ mistake, end, passedEnd, history }) {
     throw new Error("the workflow waits for a promise that is not a step, a sleep or a signal");
   } catch (error) {
     const step = stepErrorOf(error)?.step ?? "";
-    const isReal = chainOf(error).some((cause) => cause instanceof Error && cause.stack !== AFTER_PRETENCE);
-    return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step, is_real_error: isReal });
+    const breaksRule = mistake instanceof OpenWaitError || mistake instanceof LossError;
+    return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step, breaks_rule: breaksRule });
   }
 }
 
@@ -397,15 +334,14 @@ export async function answerWorkflowRequest(exports, body) {
   const workflows = new Map(/** @type {any[]} */ (entries).filter(([, value]) => value instanceof Workflow));
   if (workflows.has("default")) throw new TypeError("a workflow needs a name: write export const NAME = workflow(...)");
   if (!body) {
-    if (rules().pinsRuns && [...workflows.values()].some((one) => one.refusesPin)) {
-      throw new TypeError("workflow: this edition pins every run. Remove `pinned: false`, and move runs with `commons workflow upgrade`");
+    if ([...workflows.values()].some((one) => one.hasPinned)) {
+      throw new TypeError("workflow: every run keeps its version. Remove the option `pinned`, and move runs with `commons workflow upgrade`");
     }
     const shape = { methods: [], open: [], state_version: 1 };
-    return JSON.stringify([...workflows].map(([name, { concurrency, isPinned }]) => ({ name, ...shape, concurrency, is_pinned: isPinned })));
+    return JSON.stringify([...workflows].map(([name, { concurrency }]) => ({ name, ...shape, concurrency })));
   }
   /** @type {RunRequest} */
   const request = JSON.parse(body);
-  useEditionOfRun(request.edition);
   const definition = workflows.get(request.name);
   if (!definition) throw new Error(`the script no longer exports the workflow ${request.name}`);
   if (request.checkpoint && !current) return request.step ? host("missed") : '{"lacks_checkpoint":true}';
@@ -416,9 +352,8 @@ export async function answerWorkflowRequest(exports, body) {
   if (!request.step) {
     const progress = JSON.stringify({ ...replay.progress(), differences: replay.history.differences(), keep_seconds: definition.keepSeconds });
     const reply = `{"end":${endOf(replay)},${progress.slice(1)}`;
-    const objection = await replay.objection();
     unhandled.clear();
-    return objection ?? reply;
+    return reply;
   }
   unhandled.clear();
   const step = replay.stepOf(request.step);

@@ -18,11 +18,11 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "apps", service: "app", table: "app", run: report_app },
 ];
 
-const STRICTER_RULES: &str = "gets stricter rules: an unknown field or an empty target in one of its calls is refused, \
-                              work that it does not await fails it, and an unsafe retry ends with unsafe_retry";
+pub(super) const STRICTER_RULES: &str = "gets stricter rules: an unknown field or an empty target in one of its calls \
+    is refused, work that it does not await fails it, and an unsafe retry ends with unsafe_retry";
 
 /// Takes the field `reserved` of settings or of a description, in which formats 3 to 7 stored the edition.
-fn is_of_2026(reserved: i32) -> bool {
+pub(super) fn is_of_2026(reserved: i32) -> bool {
     reserved < 2027
 }
 

@@ -2,7 +2,7 @@
 
 use super::{ANY_CLASS, CLASS, CLASS_PATTERN, METHODS, NUMBER, VERSION, WORD};
 use service_support_guest::gateway::Context;
-use service_support_guest::settings::{EDITION, ENV, MEMORY, RELEASE, SCOPES, TIMEOUT};
+use service_support_guest::settings::{ENV, MEMORY, RELEASE, SCOPES, TIMEOUT};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Rfc3339, api_types};
@@ -36,8 +36,10 @@ api_types! {
         pub created: Rfc3339,
         /// When it was last changed.
         pub updated: Rfc3339,
-        /// The edition, or 0 for the default, which is 2026.
-        pub edition: i32,
+        /// Stored rows have an edition in this position.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
     }
@@ -74,10 +76,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. If it is empty, the release stays.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
     }

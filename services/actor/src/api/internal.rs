@@ -8,7 +8,7 @@ use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, Servi
 use super::{STATE, TEXT, VALUE, VERSION, WORD};
 use service_support_guest::code::{Code, OFFSET};
 use service_support_guest::logs::{LINES, LogLine};
-use service_support_guest::settings::{EDITION, RELEASE, SCOPES, Settings};
+use service_support_guest::settings::{RELEASE, SCOPES, Settings};
 use wire::limits::Bound;
 use wire::{Json, api_types};
 
@@ -29,11 +29,13 @@ api_types! {
         /// The version of its state.
         #[schemars(transform = VERSION.on())]
         pub state_version: u32,
-        /// The most steps of a workflow that run at once, or 0 for no limit. It needs format 6.
+        /// The most steps of a workflow that run at once, or 0 for no limit.
         #[schemars(transform = CONCURRENCY.on())]
         pub concurrency: u32,
-        /// Whether the runs of a workflow stay on this version. It needs format 6.
-        pub is_pinned: bool,
+        /// Stored rows have the option `pinned` in this position.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved: bool,
     }
 
     /// A message's position in a chain. A chain consists of all messages that result from one external message or
@@ -71,8 +73,6 @@ api_types! {
         pub request_id: String,
         /// The concurrency of the version in use.
         pub concurrency: u32,
-        /// Whether the runs of a workflow stay on this version. It needs format 6.
-        pub is_pinned: bool,
     }
 
     /// Reads a piece of a script.
@@ -191,7 +191,7 @@ api_types! {
         /// How long the result is kept, or 0 if nobody waits for it.
         #[schemars(transform = VERSION.on())]
         pub keep_seconds: u32,
-        /// The turn that the caller has begun for the message. Retries may differ in it. It needs format 6.
+        /// The turn that the caller has begun for the message. Retries may differ in it.
         pub begun: Option<BegunTurn>,
     }
 
@@ -221,7 +221,7 @@ api_types! {
         pub is_first: bool,
         /// Whether the actor was added to the queue of actors that wait for a worker.
         pub is_offered: bool,
-        /// The message's result or error, if its turn was committed by the same command. It needs format 6.
+        /// The message's result or error, if its turn was committed by the same command.
         pub outcome: Option<Outcome>,
     }
 
@@ -258,7 +258,7 @@ api_types! {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
-        /// Whether to return a turn without messages if the actor is idle, and nothing otherwise. It needs format 6.
+        /// Whether to return a turn without messages if the actor is idle, and nothing otherwise.
         pub if_idle: bool,
     }
 
@@ -268,9 +268,9 @@ api_types! {
         pub turn: Turn,
         /// The revision of the class that ran the last turn.
         pub code: String,
-        /// The trace context of each message, or nothing before format 6.
+        /// The trace context of each message.
         pub traces: Vec<String>,
-        /// The time at the actor's group, if the actor is a workflow run and format 6 is active.
+        /// The time at the actor's group, if the actor is a workflow run.
         pub now: Option<wire::Rfc3339>,
     }
 
@@ -293,7 +293,7 @@ api_types! {
         pub outcome: Option<Outcome>,
         /// Whether the caller should run the next turn.
         pub is_next: bool,
-        /// With an outcome, the position before which all messages have been handled. It needs format 6.
+        /// With an outcome, the position before which all messages have been handled.
         pub handled_before: u64,
     }
 
@@ -331,13 +331,10 @@ api_types! {
         pub continues: bool,
         /// The additional changes to commit if the actor is a workflow run.
         pub run: Option<RunChanges>,
-        /// How long to reserve the next turn for a worker, or 0 to queue the actor instead. It needs format 6.
+        /// How long to reserve the next turn for a worker, or 0 to queue the actor instead.
         #[schemars(transform = VERSION.on())]
         pub reserve_seconds: u32,
-        /// The edition of the code that makes the turn's calls.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release of that code.
+        /// The release of the code that makes the turn's calls.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
     }
@@ -350,7 +347,7 @@ api_types! {
         pub has_outcomes: bool,
         /// Whether the inbox is now empty.
         pub is_idle: bool,
-        /// The next turn, if it was reserved. It needs format 6.
+        /// The next turn, if it was reserved.
         pub next: Option<Reserved>,
     }
 
@@ -359,7 +356,7 @@ api_types! {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
-        /// The revision of a reserved turn that no worker has been given, if there is one. It needs format 6.
+        /// The revision of a reserved turn that no worker has been given, if there is one.
         #[schemars(transform = WORD.on())]
         pub unused: String,
     }
@@ -407,15 +404,17 @@ api_types! {
         pub chain: Chain,
         /// The trace context of the message that made the call.
         pub trace: String,
-        /// The edition of the code that made it.
-        pub edition: i32,
-        /// The release of that code.
+        /// Stored rows have an edition in this position.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved: i32,
+        /// The release of the code that made it.
         pub release: String,
         /// Whether it comes from a dead letter.
         pub is_replayed: bool,
         /// Whether it may have had an effect under its id before it became a dead letter.
         pub may_have_run: bool,
-        /// Until when a replay is certain to repeat no write. It is null before format 7.
+        /// Until when a replay is certain to repeat no write. Calls that formats 5 and 6 stored have none.
         pub repeatable_until: Option<wire::Rfc3339>,
     }
 

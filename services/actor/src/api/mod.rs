@@ -21,13 +21,14 @@ pub use turns::*;
 
 use protection::*;
 use runs::*;
+use sdk::migration::ReviewResponse;
 use service_support_guest::code::Piece;
 use service_support_guest::logs::LogLines;
 use steps::*;
 use wire::limits::Bound;
-use wire::{Format, Reason, endpoints};
+use wire::{Reason, endpoints};
 
-endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
+endpoints! { actor [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
     [ChangesDefinitions, Overwrites] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
     [Grantable, RunsActor, KeepsResults, Subject("class")] fills(context) Handler Call(CallRequest) -> CallResponse;
     [Grantable, RunsActor, Subject("class")] Handler Send(SendRequest) -> SendResponse;
@@ -92,20 +93,22 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     internal Query ReadRun(ReadRunRequest) -> StoredRun, key entity;
     internal Command EndStep(EndStepRequest) -> Done, key entity;
     internal Handler RunStep(RunStepRequest) -> Done;
-    internal since(Format::V6) Command AdmitStep(AdmitStepRequest) -> Admission, key entity;
-    internal since(Format::V6) Command ReleaseStep(ReleaseStepRequest) -> Done, key entity;
-    internal since(Format::V6) Command ReviewSteps(ReviewStepsRequest) -> Done, key entity;
-    internal since(Format::V6) Command WakeStep(WakeStepRequest) -> Done, key entity;
-    internal since(Format::V6) body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
-    internal since(Format::V6) frees Command Pin(PinRequest) -> Done, key entity;
-    internal since(Format::V7) Query ReadPins(ReadPinsRequest) -> Pins, key entity;
-    internal since(Format::V7) Handler AdoptPins(AdoptPinsRequest) -> Done;
-    [RestoreStep] internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
-    internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
-    internal since(Format::V7) Command Protect(ProtectRequest) -> Done, key entity;
-    internal since(Format::V7) Handler ExtendCall(ExtendCallRequest) -> Done;
-    internal since(Format::V7) Command CallExtended(CallExtendedRequest) -> Done, key entity;
-    internal since(Format::V7) Handler ExtendSteps(ExtendStepsRequest) -> Done;
+    internal Command AdmitStep(AdmitStepRequest) -> Admission, key entity;
+    internal Command ReleaseStep(ReleaseStepRequest) -> Done, key entity;
+    internal Command ReviewSteps(ReviewStepsRequest) -> Done, key entity;
+    internal Command WakeStep(WakeStepRequest) -> Done, key entity;
+    internal body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
+    internal frees Command Pin(PinRequest) -> Done, key entity;
+    internal Query ReadPins(ReadPinsRequest) -> Pins, key entity;
+    internal Command BeginAdoption(BeginAdoptionRequest) -> Done, key entity;
+    internal Handler AdoptPins(AdoptPinsRequest) -> Done;
+    internal reads Handler ReviewRuns(ReviewRunsRequest) -> ReviewResponse;
+    [RestoreStep] internal Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
+    internal Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
+    internal Command Protect(ProtectRequest) -> Done, key entity;
+    internal Handler ExtendCall(ExtendCallRequest) -> Done;
+    internal Command CallExtended(CallExtendedRequest) -> Done, key entity;
+    internal Handler ExtendSteps(ExtendStepsRequest) -> Done;
 }
 
 /// No class with this name is deployed.

@@ -5,7 +5,7 @@ use super::{
 };
 use super::{actor_id, class_id};
 use service_support_guest::gateway::Context;
-use wire::limits::Bound;
+use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Json, Reason, Rfc3339, api_types};
 
 /// The run does not exist, or has expired.
@@ -27,14 +27,16 @@ pub const VALUE_BYTES_MAX: usize = 56 << 10;
 /// The most steps of one run that execute at a time.
 pub const PARALLEL_STEPS_MAX: usize = 16;
 
-/// The message that moves a run to the version in use. It and the next two are sent from format 7 on.
+/// The message that moves a run to the version in use.
 pub const MOVE: &str = "move";
 /// The message that answers as [`MOVE`] would, and changes nothing.
 pub const CHECK_MOVE: &str = "check_move";
-/// The message that makes a run store its pin after a deploy has turned pinning on.
+/// The message that makes a run check its history and store its pin, if a migration has asked for that.
 pub(crate) const ADOPT_PIN: &str = "adopt_pin";
-/// The status that lists both running and failed runs, from format 7 on.
+/// The status that lists both running and failed runs.
 pub const UNFINISHED: &str = "unfinished";
+/// The `reason` of a run that has stopped until its owner has reviewed it.
+pub const NEEDS_REVIEW: &str = "needs_review";
 
 /// The prefix of a workflow's class name. No public endpoint accepts a class name with a colon.
 pub(crate) const PREFIX: &str = "workflow:";
@@ -79,7 +81,7 @@ api_types! {
         pub created: Rfc3339,
         /// When it last changed.
         pub updated: Rfc3339,
-        /// When it will be deleted. It is null while it is running, and for a failed run of edition 2027.
+        /// When it will be deleted. It is null for a running run, and for a failed one that stays until it is resolved.
         pub expires: Option<Rfc3339>,
         /// The version of the workflow with which it last ran, or 0 if that was not recorded.
         #[schemars(transform = VERSION.on())]
@@ -87,9 +89,12 @@ api_types! {
         /// The run that started it as a child, as `NAME/ID`, if one did.
         #[schemars(transform = ENTITY.on())]
         pub parent: String,
-        /// Describes a step that keeps failing, and that edition 2027 retries for a day.
+        /// Describes a step that keeps failing, and that is retried for a day.
         #[schemars(transform = TEXT.on())]
         pub failing: String,
+        /// `needs_review` if an upgrade of the cluster has stopped it until it is retried or cancelled. Otherwise empty.
+        #[schemars(transform = WORD.on())]
+        pub reason: String,
     }
 
     /// A step, a sleep, a wait for a signal or a child run.
@@ -134,7 +139,7 @@ api_types! {
         pub created: Rfc3339,
         /// When it last changed.
         pub updated: Rfc3339,
-        /// When it will be deleted. It is null while it is running, and for a failed run of edition 2027.
+        /// When it will be deleted. It is null for a running run, and for a failed one that stays until it is resolved.
         pub expires: Option<Rfc3339>,
         /// Its steps, in the order in which the code reached them.
         pub steps: Vec<Step>,
@@ -150,6 +155,8 @@ api_types! {
         pub restarts: u32,
         /// Whether it was cancelled with `undo`, and is still running or will undo its steps when it is retried.
         pub cancelling: bool,
+        /// `needs_review` if an upgrade of the cluster has stopped it until it is retried or cancelled. Otherwise empty.
+        pub reason: String,
     }
 
     /// Checks the workflows that a script exports, without storing them.
@@ -209,7 +216,7 @@ api_types! {
         /// The run's id.
         #[schemars(transform = KEY.on())]
         pub id: String,
-        /// `start`, `signal`, `cancel`, `retry` or `delete`, and from format 6 on `undo` or `upgrade`.
+        /// `start`, `signal`, `cancel`, `undo`, `retry`, `upgrade` or `delete`, or one of the messages above.
         #[schemars(transform = WORD.on())]
         pub method: String,
         /// The name of the signal.
@@ -224,7 +231,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// What a retry does about particular steps. It is set from format 7 on.
+        /// What a retry does about particular steps.
         pub remedies: Remedies,
     }
 
@@ -368,11 +375,25 @@ api_types! {
         pub more: bool,
     }
 
-    /// Makes the unfinished runs of a workflow store their pins.
+    /// Starts the job [`AdoptPinsRequest`].
+    pub struct BeginAdoptionRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// Makes the migrated runs of a workflow check their histories and store their pins.
     pub struct AdoptPinsRequest {
         /// The name of the workflow.
         #[schemars(transform = CLASS.on())]
         pub name: String,
+    }
+
+    /// Names the migrated runs that their check would stop, and changes nothing.
+    pub struct ReviewRunsRequest {
+        /// The cursor of the previous page.
+        #[schemars(transform = Bound::bytes(0, CURSOR_BYTES_MAX).on())]
+        pub cursor: String,
     }
 
     /// Records which version of a workflow a pinned run needs.

@@ -79,8 +79,6 @@ api_types! {
         pub attempt: u32,
         /// The messages, in order.
         pub messages: Vec<Message>,
-        /// Whether an outcome may set `clears_actor`. It may once every node has been upgraded.
-        pub can_clear: bool,
     }
 
     /// What handling one message produced.

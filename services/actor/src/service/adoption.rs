@@ -1,37 +1,30 @@
-//! Pins the waiting runs of a workflow after a deploy has turned pinning on.
+//! Has the migrated runs of a workflow [checked](super::workflow_engine::review), a few at a time.
 //!
-//! A run finds its version by itself when it wakes. This job only makes it tell its class sooner, so that later deploys
-//! keep that version. No version is deleted until the job has ended.
+//! A run makes its check by itself when it wakes. This job only brings that forward, so that the run is pinned before
+//! the next deploy, or is seen to have stopped.
 
 use super::rows::fresh;
+use crate::api::Done;
 use crate::api::runs::*;
+use sdk::Retry;
 use sdk::prelude::*;
-use sdk::{Format, JobState, Retry};
 use std::time::Duration;
 
 const JOB: &str = "adopt pins";
 const RUNS_AT_ONCE: usize = 8;
 
-/// Starts the job, in the entity of the workflow's class.
-pub fn start(tx: &mut Tx) -> Result<()> {
-    // Gate: adoption of pins.
-    if !tx.is_active(Format::V7) {
-        return Ok(());
-    }
+/// Starts the job. A migration sets a timer for this command in the entity of each workflow's class.
+pub fn begin(tx: &mut Tx, _: BeginAdoptionRequest) -> Result<Done> {
     let request = AdoptPinsRequest { name: workflow_name(tx.key()).unwrap_or_default().into() };
     let waits: Vec<_> = (0..17).map(|doublings| Duration::from_secs(1 << doublings)).collect();
-    tx.start(JOB, request, Retry::after(&waits)).map(drop)
-}
-
-pub fn is_pending(tx: &Tx) -> Result<bool> {
-    Ok(matches!(tx.job(JOB)?, Some(JobState::Waiting | JobState::Running)))
+    tx.start(JOB, request, Retry::after(&waits)).map(|_| Done {})
 }
 
 pub async fn run(job: Job, AdoptPinsRequest { name }: AdoptPinsRequest) -> Result<()> {
     job.retry_any_error();
     let cx = fresh(&job);
     let message = CallRunRequest::default().name(name.clone()).method(ADOPT_PIN.into());
-    let mut request = RunsRequest::default().prefix(name + "/").status(UNFINISHED.into());
+    let mut request = RunsRequest::default().prefix(name + "/").status("running".into());
     // A run that does not answer must not keep the others from their pins.
     let mut failure = None;
     loop {

@@ -29,7 +29,7 @@ pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, p
     turn.messages.push(request.message.clone().id(id.clone()));
     let begun = BegunTurn::default().id(id.clone()).revision(turn.revision.clone());
     let commit = ApplyRequest::default().code(loaded.revision.clone()).scopes(loaded.settings.scopes.clone());
-    let commit = commit.edition(loaded.settings.edition).release(loaded.settings.release.clone());
+    let commit = commit.release(loaded.settings.release.clone());
     let cause = [sdk::trace::current()];
     let mut run = spans::run_script(cx, &loaded, &turn, &cause).boxed();
     let (posted, ran) = match within(cx, cx.node_context().now().until(until), &mut run).await {

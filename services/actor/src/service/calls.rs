@@ -9,15 +9,13 @@ use super::workflow_engine::journal::REPEATABLE_FOR;
 use super::{inbox, protection};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::{Format, Retry, is_account_blocked};
+use sdk::{Retry, is_account_blocked};
 use serde_json::{Value, json};
-use service_support_guest::edition::Rules;
-use service_support_guest::gateway::{GuestCall, Invoker, ignored_warning};
+use service_support_guest::gateway::{GuestCall, Invoker};
 use service_support_guest::settings::TIME_MAX;
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
 use wire::endpoint::property::Property;
-use wire::failed_at::FailedAt;
 
 const JOB: &str = "call";
 const CALL_TIME: Duration = Duration::from_secs(30);
@@ -27,14 +25,9 @@ const RESULT_BYTES_MAX: usize = 56 << 10;
 const RETRIES_MS: [u64; 14] =
     [100, 200, 500, 1000, 1000, 2000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 900_000];
 
-fn keeps_failed_calls(tx: &Tx) -> bool {
-    // Gate: dead letters for the calls of actors.
-    tx.is_active(Format::V7)
-}
-
 /// Appends a call. The caller must save the record.
 pub fn push(tx: &mut Tx, record: &mut Record, mut call: PendingCall) -> Result<()> {
-    if keeps_failed_calls(tx) && !call.may_have_run {
+    if !call.may_have_run {
         call.repeatable_until = Some(tx.now().plus(REPEATABLE_FOR));
     }
     tx.put_at(&CALLS, &record.calls.push(), &call)?;
@@ -97,11 +90,6 @@ fn keep_failed(
     error: Problem,
     is_refused: bool,
 ) -> Result<()> {
-    // Code of edition 2026 may leave out `reply` in order to ignore refusals, which must not pile up.
-    let is_ignored = is_refused && error.code < 500 && !failed.is_replayed && !Rules::of(failed.edition).refuses_losses;
-    if is_ignored || !keeps_failed_calls(tx) {
-        return Ok(());
-    }
     let ServiceCall { service, endpoint, request, .. } = &failed.call;
     let message =
         Message::default().id(failed.id.clone()).method(format!("{service}.{endpoint}")).args(request.clone());
@@ -160,7 +148,6 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     let scopes = scopes_of(&job, split(&entity).0, &pending).await?;
     let ServiceCall { service, endpoint, request, .. } = pending.call;
     let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
-    let name = format!("{service}.{endpoint}");
     let runs_function = (load::gateway(&job)?.endpoint(&service, &endpoint))
         .is_some_and(|found| found.has(Property::RunsFunction) || found.has(Property::RunsPackage));
     let time = if runs_function { CALL_TIME + TIME_MAX } else { CALL_TIME };
@@ -171,14 +158,14 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         json: if request.0.is_null() { "{}".into() } else { wire::exact::print(request.0.to_string()) },
         request_id: Invoker::Trigger.request_id(&format!("{id}{attempt}")),
         time,
+        release: sdk::screen::Sender::parse(&pending.release)?.release,
         ..load::guest_call(&job, split(&entity).0)
     };
-    let sender = sdk::screen::Sender::parse(pending.edition, &pending.release)?;
-    let (reply, ignored) = load::gateway(&job)?.call_as(sender, call).await;
+    let reply = load::gateway(&job)?.call(call).await;
     // A function that has been deleted refuses the call, whatever an earlier attempt has written.
     let may_have_written = runs_function && (pending.may_have_run || job.is_repeated());
     let is_refused = !may_have_written && reply.as_ref().is_err_and(has_had_no_effect);
-    let answer = match reply.map_err(FailedAt::strip) {
+    let answer = match reply.map_err(wire::Error::without_details) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.
         Err(error) if is_temporary(&error) => {
@@ -192,18 +179,13 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         Err(error) if !error.is_refusal() && job.is_repeated() => failure(&error.with_outcome(CallOutcome::Unknown)),
         Err(error) => failure(&error),
     };
-    if let Some(warning) = ignored_warning(&name, &ignored) {
-        let (class, key) = split(&entity);
-        // The call has run, so its answer is stored even if the warning cannot be.
-        let _ = fresh(&job).call(append_log(class, key, vec![("warn".into(), warning)])).await;
-    }
     fresh(&job).call(AnswerRequest { entity, id, answer: Json(answer), why: String::new(), is_refused }).await.map(drop)
 }
 
 /// Returns whether an error is a stored refusal that follows no effect. The exception of an actor is one, but that of a
 /// function is not. The endpoint of a package adds a status to a refusal that follows an effect.
 fn has_had_no_effect(error: &Error) -> bool {
-    error.is_refusal() && (error.code < 500 || error.is(&FAILED)) && FailedAt::detach(error.clone()).1.status.is_none()
+    error.is_refusal() && (error.code < 500 || error.is(&FAILED)) && error.failed_status().is_none()
 }
 
 fn is_temporary(error: &Error) -> bool {

@@ -1,6 +1,5 @@
 //! The rows of a class, and the commands and queries that use them.
 
-use super::adoption;
 use super::rows::{fresh, keep_reply_briefly};
 use crate::api::runs::{PinRequest, PinnedVersion, Pins, ReadPinsRequest, workflow_name};
 use crate::api::*;
@@ -10,11 +9,10 @@ use service_support_common::inner::{self, as_own};
 use service_support_guest::code::{Code, Piece, digest};
 use service_support_guest::deployments::{CONTENT, Deployed, Fields, LOG, VERSIONS_KEPT, open_settings, seal_settings};
 use service_support_guest::logs::{self, LogLines};
-use service_support_guest::settings::Settings;
 
 pub static CLASS: Row<ClassRecord> = Row::new("class").large();
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions").large();
-/// When each pinned run of a workflow began to need a version, by that version and its id. It needs format 6.
+/// When each pinned run of a workflow began to need a version, by that version and its id.
 pub static PINS: Table<(u32, String), Time> = Table::new("pins");
 
 /// The runtime of a class that workers run.
@@ -69,7 +67,7 @@ impl Deployed for ClassRecord {
     fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
         let (shown, settings) = (&mut self.shown, open_settings(tx, &version.settings)?);
         let (limits, Shape { methods, open, state_version, .. }) = (settings.limits(), version.shape.clone());
-        (shown.edition, shown.release) = (settings.edition, settings.release);
+        shown.release = settings.release;
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
         (shown.runtime, shown.scopes, shown.digest) =
             (settings.runtime, settings.scopes, Code::of(&version.code).digest);
@@ -88,9 +86,6 @@ impl Deployed for ClassRecord {
 
     /// Also keeps the versions that pinned runs need. The newest version must be the one in use.
     fn prune(&mut self, tx: &mut Tx) -> Result<()> {
-        if adoption::is_pending(tx)? {
-            return Ok(());
-        }
         for (number, version) in Self::versions(tx)?.into_iter().skip(VERSIONS_KEPT) {
             if tx.scan(&PINS).only(&number.unsigned_abs()).first()?.is_none() {
                 tx.delete_at(&VERSIONS, &number.unsigned_abs())?;
@@ -103,22 +98,6 @@ impl Deployed for ClassRecord {
 
 fn name(rows: &impl Read) -> &str {
     rows.key().trim_start_matches('/')
-}
-
-fn pins_runs(rows: &impl Read, shape: &Shape, settings: &Settings) -> bool {
-    shape.is_pinned || is_workflow(rows.key()) && settings.rules().pins_runs
-}
-
-/// Puts a version in use. If that turns pinning on, the waiting runs get their pins.
-fn activate(tx: &mut Tx, record: &mut ClassRecord, number: i32, version: &StoredVersion) -> Result<()> {
-    if is_workflow(tx.key())
-        && let Some(old) = tx.get_at(&VERSIONS, &record.shown.version.unsigned_abs())?
-        && !pins_runs(tx, &old.shape, &open_settings(tx, &old.settings)?)
-        && pins_runs(tx, &version.shape, &open_settings(tx, &version.settings)?)
-    {
-        adoption::start(tx)?;
-    }
-    record.activate(tx, number, version)
 }
 
 pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Class> {
@@ -137,7 +116,7 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Class> {
     let version = StoredVersion { code, settings, shape: req.shape, created: tx.now() };
     let note = format!("stored {} bytes for the runtime {}", version.code.bytes, req.settings.runtime);
     let number = record.add_version(tx, &version, String::new(), &note)?;
-    activate(tx, &mut record, number, &version)?;
+    record.activate(tx, number, &version)?;
     record.prune(tx)?;
     record.write_changed(tx).map(|()| record.shown)
 }
@@ -146,7 +125,7 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     keep_reply_briefly(tx);
     let mut record = ClassRecord::unchanged(tx, &req.revision)?.request_id(req.request_id);
     let version = ClassRecord::read_version(tx, req.version)?;
-    activate(tx, &mut record, req.version, &version)?;
+    record.activate(tx, req.version, &version)?;
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
 }
 
@@ -200,7 +179,6 @@ pub fn read(view: &View, req: LoadRequest) -> Result<Loaded> {
     let settings = open_settings(view, &version.settings)?;
     Ok(Loaded {
         class: record.shown,
-        is_pinned: pins_runs(view, &version.shape, &settings),
         settings,
         code: Code::of(&version.code),
         revision: record.revision,

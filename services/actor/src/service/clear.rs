@@ -6,14 +6,7 @@
 use super::events;
 use super::rows::*;
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
-
-/// Returns whether actors may end themselves. An older node would forget the unfinished calls of one that has.
-pub fn is_available(is_active: impl FnOnce(Format) -> bool) -> bool {
-    // Gate: actors that end themselves.
-    is_active(Format::V7)
-}
 
 /// Returns the error for a turn that would lose something by clearing its actor.
 pub fn check(outcomes: &[Outcome]) -> Option<Problem> {

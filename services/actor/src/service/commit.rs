@@ -182,10 +182,9 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
             id: tx.new_id(),
             call: call.clone(),
             scopes: req.scopes.clone(),
-            edition: req.edition,
             release: req.release.clone(),
             chain: other.clone(),
-            trace: trace::save(&*tx),
+            trace: trace::save(),
             ..PendingCall::default()
         };
         calls::push(tx, record, call)?;
@@ -216,7 +215,7 @@ fn set_timer(tx: &mut Tx, record: &mut Record, timer: &Timer, chain: Chain) -> R
     let message = Message::default().id(id).method(timer.method.clone()).args(timer.args.clone());
     // An actor may repeat a timer for ever, but a workflow's sleep is part of its run.
     let continues_trace = continues_chain(timer) || runs::workflow_name(split(tx.key()).0).is_some();
-    let cause = if continues_trace { trace::save(&*tx) } else { String::new() };
+    let cause = if continues_trace { trace::save() } else { String::new() };
     tx.put_at(
         &TIMERS,
         &name,

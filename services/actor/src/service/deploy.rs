@@ -8,7 +8,6 @@ use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::deployments::{Deployed, is_retry, or};
 use service_support_guest::directory::normal;
-use service_support_guest::edition::Rules;
 use service_support_guest::settings::{Settings, scopes_for};
 
 /// Every actor can send messages to all others, so whoever deploys or runs an actor needs this scope.
@@ -62,16 +61,9 @@ pub async fn prepare(cx: &Cx, req: &DeployRequest, kind: Kind) -> Result<Vec<Sto
     let shapes = if runtime == WORKER { declared(req)? } else { exported(cx, req, runtime, kind).await? };
     let mut changes = vec![];
     for (name, shape) in shapes {
-        if shape.is_pinned && !cx.is_active(sdk::Format::V6) {
-            return Err(wire::error::reasons::UPGRADE_PENDING.refuse("pinned needs format 6: upgrade every node first"));
-        }
         let class = kind.class(&name);
         let old = classes::find(cx, &class).await?;
         let settings = settings(cx, req, runtime, kind, old.as_ref())?;
-        if req.class.is_empty() && settings.rules() != Rules::of(req.edition) {
-            // The script was checked before its classes were known, and this one keeps a stricter edition.
-            script::describe(cx, &req.context, &settings, &req.source).await?;
-        }
         let revision = old.map(|old| old.revision).unwrap_or_default();
         changes.push(StoreRequest { entity: class_id(&class), revision, source: String::new(), settings, shape });
     }
@@ -90,7 +82,7 @@ fn settings(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind, old: Option
         None if is_worker => Settings::default().timeout(timeout),
         None => Settings::default().timeout(timeout).scopes(scopes_for(&[], &req.context)),
     };
-    settings.set_edition(cx, req.edition, &req.release)?;
+    settings.set_release(&req.release)?;
     settings.update(req.env_vars.clone(), &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };
@@ -132,11 +124,6 @@ async fn exported(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind) -> Re
         let bad = |error: Error| BAD_CODE.because(format!("the {one} {name:?}: {}", error.detail));
         check(DescribeRequest { class: name.clone() }).map_err(bad)?;
         check(StoreRequest::default().shape(shape.clone())).map_err(bad)?;
-        if shape.concurrency > 0 && !cx.is_active(sdk::Format::V6) {
-            return Err(
-                wire::error::reasons::UPGRADE_PENDING.refuse("concurrency needs format 6: upgrade every node first")
-            );
-        }
     }
     Ok(shapes)
 }

@@ -4,12 +4,11 @@
 //! runner, and otherwise a job is. If the actor's class has workers, the actor is queued for them instead. While the
 //! inbox is not empty, a timer is set that starts a job if the runner is lost (P36).
 
-use super::clear;
 use super::mutants::Mutant;
 use super::rows::*;
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::{Format, JobState, Retry};
+use sdk::{JobState, Retry};
 use std::time::Duration;
 
 /// Callers are refused while this many messages wait.
@@ -60,7 +59,7 @@ pub fn ring(tx: &mut Tx, req: RingRequest) -> Result<Done> {
 /// Appends a message and returns its position. The caller must save the record.
 pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64> {
     if queued.trace.is_empty() {
-        queued.trace = sdk::trace::save(&*tx);
+        queued.trace = sdk::trace::save();
     }
     if Mutant::Overtake.is_on() && record.inbox.len() > 1 && queued.keep_seconds == 0 {
         let last = record.inbox.end - 1;
@@ -202,7 +201,6 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
         state: view.get_or_default(&STATE)?,
         state_version: record.state_version,
         attempt: record.crashes + 1,
-        can_clear: clear::is_available(|format| view.is_active(format)),
     };
     Ok(NextTurn { turn, code: record.code, traces, now: None })
 }
@@ -222,6 +220,5 @@ pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {
     let Some(outcome) = view.get_at(&RESULTS, &req.id)? else {
         return Err(ACTOR_DELETED.because("the actor was deleted before it handled the message"));
     };
-    let handled_before = if view.is_active(Format::V6) { record.inbox.first } else { 0 };
-    Ok(Progress::default().outcome(Some(outcome)).handled_before(handled_before))
+    Ok(Progress::default().outcome(Some(outcome)).handled_before(record.inbox.first))
 }

@@ -4,7 +4,7 @@ mod adoption;
 mod ahead;
 mod callers;
 mod calls;
-mod classes;
+pub mod classes;
 mod clear;
 pub mod commit;
 mod deploy;
@@ -37,8 +37,8 @@ pub mod workflow_engine;
 use crate::api::*;
 use sdk::Service;
 use sdk::end_user::Audience;
+use sdk::screen::BAD_RELEASE;
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, LOG};
-use wire::edition::BAD_EDITION;
 
 /// Returns the `actor` service.
 pub fn service() -> Service {
@@ -143,7 +143,9 @@ pub fn service() -> Service {
         .command(workflow_engine::results::store)
         .command(classes::pin)
         .query(classes::pins)
+        .command(adoption::begin)
         .job(adoption::run)
+        .handler(workflow_engine::review::predict)
         .restore_keeps_effects::<workflow_engine::restored::Begun>()
         .command(workflow_engine::restored::mark)
         .query(workflow_engine::restored::check)
@@ -155,7 +157,7 @@ pub fn service() -> Service {
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)
         // `Call` declares no error reasons, because each class chooses the reasons of its own refusals.
-        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_EDITION, BAD_CODE, BUSY])
+        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_RELEASE, BAD_CODE, BUSY])
         .refuses::<SendRequest>(&[CLASS_NOT_FOUND, INBOX_FULL])
         .refuses::<WatchRequest>(&[CLASS_NOT_FOUND])
         .refuses::<InspectRequest>(&[NOT_FOUND])

@@ -35,8 +35,6 @@ pub enum Mutant {
     RunAheadOfInbox,
     /// A retry returns the result of its own run instead of the stored one (P41).
     TrustOwnRun,
-    /// A leader that has not learned of format 6 accepts an attached turn (P41).
-    IgnoreLaggingLeader,
     /// A worker gets a call's message under an id that was not stored (P42).
     OfferUnstored,
     /// A call reserves a turn for its message although earlier messages are waiting (P42).

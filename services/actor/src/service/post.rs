@@ -6,12 +6,11 @@ use super::mutants::Mutant;
 use super::rows::*;
 use crate::api::*;
 use futures::FutureExt;
-use sdk::Format;
 use sdk::prelude::*;
 use sdk::retain::Retained;
 use service_support_common::inner;
 use std::time::Duration;
-use wire::error::reasons::{BAD_FIELD, UPGRADE_PENDING};
+use wire::error::reasons::BAD_FIELD;
 
 /// Returns a random (version 4) UUID, like the ids that commands give to messages.
 pub fn new_id(cx: &Cx) -> String {
@@ -23,8 +22,7 @@ pub async fn store(caller: &Cx, mut request: PostRequest) -> Result<Posted> {
     let (entity, begun) = (request.entity.clone(), request.begun.take());
     let reserved = begun.as_ref().filter(|begun| begun.reserve_seconds > 0).map(|begun| begun.id.clone());
     let plain = begun.is_some().then(|| request.clone());
-    let is_rejected =
-        |error: &Error| !error.is_refusal() && ([400, 413].contains(&error.code) || error.is(&UPGRADE_PENDING));
+    let is_rejected = |error: &Error| !error.is_refusal() && [400, 413].contains(&error.code);
     let mut posted = inner::call(caller, request.begun(begun)).await;
     if let (Err(first), Some(plain)) = (&posted, plain)
         && is_rejected(first)
@@ -53,9 +51,6 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     if is_too_deep(&req.message.args.0) {
         return Err(BAD_FIELD.refuse(format!("args: JSON may be nested at most {NESTING_MAX} levels deep")));
     }
-    if req.begun.is_some() && !tx.is_active(Format::V6) && !Mutant::IgnoreLaggingLeader.is_on() {
-        return Err(UPGRADE_PENDING.refuse("this node has not learned of format 6 yet"));
-    }
     let mut record = Record::open(tx)?;
     if record.inbox.len() >= CALLERS_WAITING_MAX {
         // This error counts as temporary, so it is not stored under the request id, and a retry can succeed.
@@ -70,7 +65,7 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     let begun = req.begun.filter(|begun| is_current(&record, begun));
     let id = begun.as_ref().map_or_else(|| tx.new_id(), |begun| begun.id.clone());
     let queued = Queued::default().message(req.message.id(id.clone())).chain(inbox::new_chain());
-    let queued = queued.keep_seconds(req.keep_seconds).trace(sdk::trace::save(&*tx));
+    let queued = queued.keep_seconds(req.keep_seconds).trace(sdk::trace::save());
     let posted = match begun {
         Some(begun) => accept(tx, &mut record, &queued, begun)?,
         None => Posted::default().is_first(record.inbox.is_empty()).position(inbox::push(tx, &mut record, queued)?),

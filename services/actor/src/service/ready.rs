@@ -6,7 +6,6 @@ use super::rows::{OUTLIVES_CALLER, fresh, split, within};
 use crate::api::*;
 use futures::FutureExt;
 use futures::channel::oneshot;
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::inner;
 use std::collections::BTreeMap;
@@ -49,7 +48,7 @@ fn with_queue<T>(cx: &Cx, class: &str, change: impl FnOnce(&mut Queue, Time) -> 
 
 /// Returns whether a worker is likely to take a turn from this node.
 pub fn has_workers(cx: &Cx, class: &str) -> bool {
-    cx.is_active(Format::V6) && with_queue(cx, class, |queue, now| queue.has_workers(now))
+    with_queue(cx, class, |queue, now| queue.has_workers(now))
 }
 
 /// Works like [`offer`], without waiting for the result.

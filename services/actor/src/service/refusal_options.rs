@@ -1,26 +1,14 @@
 //! Carries the options `retryAfterMs` and `data` of a script's `Refusal` to the actor's caller.
 //!
-//! The released [`Problem`] cannot get new fields, so the options travel in the `result` of the failed outcome, which
-//! has no other use. They are JSON text, so that they do not count towards the nesting limit of a turn.
+//! The options travel in the `result` of the failed outcome, which has no other use. They are JSON text, so that they
+//! do not count towards the nesting limit of a turn.
 
-use crate::api::{Outcome, Problem};
-use sdk::Format;
+use crate::api::Problem;
 use sdk::prelude::*;
 use serde_json::Value;
-use wire::failed_at::FailedAt;
 
 /// The field of the result that holds the options. `wasm/prelude/actor.js` checks and writes them.
 const FIELD: &str = "commons:refusal";
-
-/// Removes the options from a script's outcomes until every node can pass them on.
-pub fn admit(cx: &Cx, outcomes: &mut [Outcome]) {
-    // Gate: the options of the refusals of actors.
-    if !cx.is_active(Format::V7) {
-        for outcome in outcomes.iter_mut().filter(|outcome| outcome.error.is_some()) {
-            outcome.result = Json::default();
-        }
-    }
-}
 
 /// Returns the result to keep for a message's caller. Of a failed message, only the options are kept.
 pub fn kept(result: Json, error: Option<&Problem>) -> Json {
@@ -33,8 +21,5 @@ pub fn attach(mut error: Error, result: &Json) -> Error {
     let options: Value = serde_json::from_str(text).unwrap_or_default();
     // The cast turns a time that has already passed into 0, and limits a wait to 49 days.
     error.retry_after_ms = options["retryAfterMs"].as_f64().unwrap_or_default().ceil() as u32;
-    match options.get("data") {
-        Some(data) => FailedAt::attach(error, true, |at| at.data = Some(data.clone())),
-        None => error,
-    }
+    error.with_data(options.get("data").cloned())
 }

@@ -10,7 +10,7 @@ use super::rows::{split, within};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::prelude::*;
-use sdk::{Bus, Format, trace};
+use sdk::{Bus, trace};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -121,7 +121,7 @@ fn send(cx: &Cx, class: String, note: Note) {
 
 /// Makes sure that this node has a listener for as long as the current call of `Take` can last.
 pub fn start_listener(cx: &Cx, class: &str) {
-    let Some(left) = cx.time_left().filter(|_| cx.is_active(Format::V6)) else { return };
+    let Some(left) = cx.time_left() else { return };
     let is_needed = with_listeners(cx, class, |known, now| {
         let is_needed = known.own_until < now.plus(left);
         if is_needed {

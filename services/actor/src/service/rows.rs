@@ -23,7 +23,7 @@ pub static EVENTS: Table<u64, Event> = Table::new("events");
 pub static LAST_EVENT: Row<u64> = Row::new("last_event").expiring();
 /// The dead letters by id.
 pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").large();
-/// The calls that dead letters stand for, by the ids of those. The table exists since format 7.
+/// The calls that dead letters stand for, by the ids of those.
 pub static FAILED_CALLS: Table<u64, PendingCall> = Table::new("failed_calls").large();
 
 pub const TIMERS_MAX: u32 = 1000;

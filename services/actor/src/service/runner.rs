@@ -11,7 +11,6 @@ use super::script::Ran;
 use super::{ahead, finish, post, refusal_options, shared_read, spans, workers, workflow_engine};
 use crate::api::*;
 use futures::FutureExt;
-use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::gateway::{Context, Invoker};
@@ -85,7 +84,7 @@ fn retention(context: &Context) -> Duration {
 async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Arc<Loaded>>, request: PostRequest) -> Result<Outcome> {
     let entity = request.entity.clone();
     let mut place = Place::new(cx, &entity);
-    let may_begin = |loaded: &&Loaded| cx.is_active(Format::V6) && !classes::is_workflow(&loaded.class.name);
+    let may_begin = |loaded: &&Loaded| !classes::is_workflow(&loaded.class.name);
     let mut posted = match loaded.as_deref().filter(may_begin) {
         Some(loaded) if loaded.class.runtime == WORKER => {
             workers::call(caller, cx, loaded, request, &mut place).boxed().await?
@@ -230,7 +229,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, c
         Some(loaded) => {
             let (ran, _) = spans::run_script(cx, &loaded, &turn, &causes).await?;
             (request.code, request.scopes) = (loaded.revision.clone(), loaded.settings.scopes.clone());
-            (request.edition, request.release) = (loaded.settings.edition, loaded.settings.release.clone());
+            request.release = loaded.settings.release.clone();
             ran
         }
     };

@@ -1,7 +1,6 @@
 //! Runs a class's script in the engine. The JavaScript side of this interface is `wasm/prelude/actor.js`.
 
 use super::load::label;
-use super::refusal_options;
 use super::rows::problem;
 use crate::api::*;
 use futures::FutureExt;
@@ -63,8 +62,6 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         state_version: u32,
         #[serde(default)]
         concurrency: u32,
-        #[serde(default)]
-        is_pinned: bool,
     }
     let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
     let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
@@ -74,8 +71,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         Err(failure) => return Err(failure.into()),
     };
     let classes: Vec<Exported> = parse(&response).map_err(|why| BAD_CODE.because(why))?;
-    let shape = |Exported { name, methods, open, state_version, concurrency, is_pinned }| {
-        (name, Shape { methods, open, state_version, concurrency, is_pinned })
+    let shape = |Exported { name, methods, open, state_version, concurrency }| {
+        (name, Shape { methods, open, state_version, concurrency, ..Shape::default() })
     };
     Ok(classes.into_iter().map(shape).collect())
 }
@@ -85,15 +82,12 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
 pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let body = wire::exact::print(serde_json::to_string(turn).expect("a turn is plain data"));
     let Report { result, logs } = run_confined(cx, loaded, body, Some(turn)).await?;
-    let mut output: Result<Output, Problem> = match result {
+    let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
         Err(Failure::Threw(why)) => Err(problem(CRASHED, why)),
         Err(failure) => Err(problem(CRASHED, failure.to_string())),
     };
-    if let Ok(output) = &mut output {
-        refusal_options::admit(cx, &mut output.outcomes);
-    }
     Ok(Ran { output, logs })
 }
 

@@ -11,7 +11,7 @@ use super::deploy::SEND_SCOPE;
 use super::mutants::Mutant;
 use super::rows::*;
 use super::script::{Output, Ran};
-use super::{clear, commit, finish, inbox, load, post, ready, remote, shared_read};
+use super::{commit, finish, inbox, load, post, ready, remote, shared_read};
 use crate::api::*;
 use futures::future::{Either, join_all, select};
 use sdk::prelude::*;
@@ -19,7 +19,6 @@ use service_support_common::inner::{self, as_own};
 use service_support_guest::settings::scopes_for;
 use std::pin::pin;
 use std::time::Duration;
-use wire::error::reasons::UPGRADE_PENDING;
 
 pub static QUEUE: Row<Span> = Row::new("queue");
 /// The keys in the queue, by position.
@@ -164,9 +163,6 @@ pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
     let cx = &fresh(&cx);
     if req.outcomes.iter().any(|outcome| !outcome.sends.is_empty()) {
         load::gateway(cx)?.check_scopes(&req.context.scopes, &[SEND_SCOPE.into()])?;
-    }
-    if req.outcomes.iter().any(|outcome| outcome.clears_actor) && !clear::is_available(|format| cx.is_active(format)) {
-        return Err(UPGRADE_PENDING.refuse("clears_actor can be used once every node has been upgraded"));
     }
     let loaded = classes::if_deployed(shared_read::load(cx, &req.class).await)?;
     let Some(loaded) = loaded.filter(|loaded| loaded.class.runtime == WORKER) else {

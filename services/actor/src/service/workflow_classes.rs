@@ -52,7 +52,7 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
     let mut next = inbox::read_turn(view, req)?;
     if is_workflow(&next.turn.class) {
         super::workflow_engine::results::resolve_messages(view, &mut next.turn.messages)?;
-        next.now = view.is_active(sdk::Format::V6).then(|| view.now());
+        next.now = Some(view.now());
     }
     Ok(next)
 }

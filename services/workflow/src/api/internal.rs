@@ -17,9 +17,9 @@ api_types! {
         pub schedule: String,
         /// The topic, if any.
         pub topic: String,
-        /// The sequence number of the last event for which a run was started.
+        /// The position in the topic after which it starts, unless its group has one.
         pub position: u64,
-        /// Whether a consumer group holds the position instead.
+        /// Whether it has joined its group. In the rows of formats 5 and 6, it has not.
         pub is_in_group: bool,
         /// The group and the retries for the topic's events.
         pub settings: TriggerSettings,
@@ -67,7 +67,7 @@ api_types! {
         pub why: String,
     }
 
-    /// Stores the position of the last event in the topic for which a run was started.
+    /// Ends the job that has started runs for a topic's events.
     pub struct AdvanceRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]
@@ -75,14 +75,6 @@ api_types! {
         /// The topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The position at which the job began.
-        #[schemars(transform = POSITION.on())]
-        pub from: u64,
-        /// The new position.
-        #[schemars(transform = POSITION.on())]
-        pub to: u64,
-        /// Whether a consumer group holds the position instead.
-        pub is_in_group: bool,
     }
 
     /// Starts the run for one scheduled time.
@@ -102,10 +94,13 @@ api_types! {
         /// The topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The position after which to begin.
-        #[schemars(transform = POSITION.on())]
-        pub after: u64,
-        /// Whether a consumer group holds the position instead.
-        pub is_in_group: bool,
+        /// Stored jobs have a position in the topic here.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved_position: u64,
+        /// Stored jobs have a flag here.
+        #[doc(hidden)]
+        #[serde(skip)]
+        pub reserved_flag: bool,
     }
 }

@@ -6,21 +6,21 @@ mod recovery;
 pub use internal::*;
 pub use recovery::*;
 pub use service_actor::INBOX_FULL;
+pub use service_actor::runs::{NEEDS_REVIEW, RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND};
 pub use service_actor::runs::{
     PinnedVersion, Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
 };
-pub use service_actor::runs::{RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND};
 pub use service_event::trigger::BAD_TRIGGER;
 pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
 use service_event::trigger::{ATTEMPTS, BACKOFF, GROUP_KEY};
 use service_support_guest::gateway::Context;
-use service_support_guest::settings::{EDITION, ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES};
+use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
-use wire::{Format, Json, Reason, Rfc3339, api_types, endpoints};
+use wire::{Json, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsWork, KeepsResults, StoresIn("actor")]:
+endpoints! { workflow [BuiltIn, HostsCode, InPackages, StartsWork, KeepsResults, StoresIn("actor")]:
     [ChangesDefinitions, Overwrites] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
     [Grantable, RunsWorkflow, Subject("name")] Handler Start(StartRequest) -> StartResponse;
     [Grantable, RunsWorkflow, Subject("name")] Handler Signal(SignalRequest) -> SignalResponse;
@@ -33,11 +33,10 @@ endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsW
     [Grantable, RevealsCredentials] sensitive reads Handler Describe(DescribeRequest) -> DescribeResponse;
     [Grantable] reads Handler Logs(LogsRequest) -> LogsResponse;
     [ChangesDefinitions] frees Handler DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse;
-    extends(CancelRequest) since(Format::V6) frees Handler CancelV2(CancelV2Request) -> CancelResponse;
-    [ChangesDefinitions, Overwrites] since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
-    [Grantable, RunsWorkflow] since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
-    [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
-    [Grantable, RunsWorkflow, NeverEmpty("id")] since(Format::V7) Handler Upgrade(UpgradeRequest) -> UpgradeResponse;
+    [ChangesDefinitions, Overwrites] Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [Grantable, RunsWorkflow] Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
+    [Grantable] reads Handler Backlog(BacklogRequest) -> BacklogResponse;
+    [Grantable, RunsWorkflow, NeverEmpty("id")] Handler Upgrade(UpgradeRequest) -> UpgradeResponse;
 
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;
@@ -117,16 +116,14 @@ api_types! {
         pub backoff_ms: i32,
         /// The longest back-off in milliseconds, or 0 for the default.
         pub max_backoff_ms: i32,
-        /// The edition, or 0 for the default, which is 2026.
-        pub edition: i32,
         /// The release that its writes carry, if it has one.
         pub release: String,
     }
 
     /// Creates or updates the workflows that a script exports.
     ///
-    /// Settings that are left out stay as they are. Under edition 2027 or the option `pinned`, runs that have started
-    /// keep their version until `Upgrade` moves them. Other runs continue with the new code.
+    /// Settings that are left out stay as they are. Runs that have started keep their version until `Upgrade` moves
+    /// them.
     pub struct DeployRequest {
         /// The script.
         #[schemars(transform = SOURCE.on())]
@@ -175,10 +172,7 @@ api_types! {
         /// The longest back-off in milliseconds. The default is one hour.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: Option<i32>,
-        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
-        #[schemars(transform = EDITION.on())]
-        pub edition: i32,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. If it is empty, the release stays.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
     }
@@ -187,9 +181,6 @@ api_types! {
     pub struct DeployResponse {
         /// The workflows, ordered by name.
         pub workflows: Vec<Workflow>,
-        /// If the deploy has turned pinning on, these name the runs whose versions no longer exist.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
-        pub warnings: Vec<String>,
     }
 
     /// Starts a run, unless the workflow already has one with this id.
@@ -280,27 +271,11 @@ api_types! {
         pub cursor: String,
     }
 
-    /// Cancels a run, so that it starts no further step.
-    ///
-    /// An attempt that is in flight continues, and its result is recorded. No `catch` or `finally` block runs.
-    pub struct CancelRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
-        pub name: String,
-        /// The run's id.
-        #[schemars(transform = ID.on())]
-        pub id: String,
-        /// The caller's scopes, request id and limits. The server fills this in.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-    }
-
     /// Cancels a run and its child runs.
     ///
     /// An attempt that is in flight continues, and its result is recorded. Without `undo`, no further step starts, and
-    /// no `catch` or `finally` block runs. In edition 2027, that also ends a failed run.
-    pub struct CancelV2Request {
+    /// no `catch` or `finally` block runs. That also ends a failed run.
+    pub struct CancelRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
         pub name: String,
@@ -406,7 +381,7 @@ api_types! {
 
     /// Deletes a workflow's code, log, schedule and topic.
     ///
-    /// Its runs stay until they expire. An unfinished one fails when it next needs the code.
+    /// Its runs stay. An unfinished one fails when it next needs the code.
     pub struct DeleteWorkflowRequest {
         /// The name of the workflow. It does not have to exist.
         #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]

@@ -24,7 +24,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// Move a pinned run to the version in use.
+        /// Move the run to the version in use. A run with the reason `needs_review` always moves.
         pub upgrade: bool,
         /// Run the failed steps without what their earlier attempts read and wrote. Only writes with a `key` are then
         /// safe from being repeated.
@@ -45,7 +45,7 @@ api_types! {
 
     /// Retries the failed runs of a workflow, a page at a time.
     ///
-    /// It skips the runs whose `Retry` needs `force`, and child runs, which the retry of their parent continues.
+    /// It skips the runs whose `Retry` needs `force`, and failed child runs, which the retry of their parent continues.
     /// Repeat the call with its `cursor` until that is empty.
     pub struct RetryAllRequest {
         /// The name of the workflow.
@@ -54,7 +54,7 @@ api_types! {
         /// Retry only the runs that failed with this version of the workflow.
         #[schemars(transform = VERSION.on())]
         pub version: i32,
-        /// Move pinned runs to the version in use.
+        /// Move the runs to the version in use.
         pub upgrade: bool,
         /// The most failed runs to look at. The default is 100.
         #[schemars(transform = PAGE.on())]

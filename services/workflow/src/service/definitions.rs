@@ -25,19 +25,17 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     }
     let deploy = actor::DeployRequest::default().source(source.clone()).runtime(runtime).class(name);
     let deploy = deploy.env_vars(env_vars).scopes(scopes).memory(memory).context(context.clone());
-    let deploy = deploy.edition(req.edition).release(req.release);
+    let deploy = deploy.release(req.release);
     let mut changes = inner::call(cx, runs::PrepareWorkflowsRequest::default().deploy(deploy)).await?.changes;
     // The request of `actor` cannot carry a time limit as long as a step's.
     for change in changes.iter_mut().filter(|_| timeout > 0) {
         change.settings.timeout = timeout.unsigned_abs();
-        change.settings.check_timeout(cx)?;
     }
     if changes.len() > 1 && (is_set(&schedule) || is_set(&topic) || is_set(&req.group)) {
         return Err(BAD_SOURCE.because("name: the script exports several workflows, so say which one gets the trigger"));
     }
     // Check every workflow first, so that a refusal leaves all of them unchanged.
     let mut sets = vec![];
-    let mut warnings = vec![];
     for change in &changes {
         let old = inner::call(cx, triggers_of(&change.entity)).await?;
         if !topic.as_ref().unwrap_or(&old.topic).is_empty() {
@@ -48,8 +46,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
             .max_attempts(req.max_attempts.unwrap_or(old.settings.max_attempts))
             .backoff_ms(req.backoff_ms.unwrap_or(old.settings.backoff_ms))
             .max_backoff_ms(req.max_backoff_ms.unwrap_or(old.settings.max_backoff_ms));
-        settings.check(cx)?;
-        warnings.extend(versions::stranded_runs(cx, &triggers_of(&change.entity).name, change).await?);
+        settings.check()?;
         sets.push(SetTriggersRequest {
             name: triggers_of(&change.entity).name,
             schedule: schedule.clone(),
@@ -68,7 +65,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
         let class = inner::call(cx, change.source(source.clone())).await?;
         workflows.push(shown(class, inner::call(cx, set).await?));
     }
-    Ok(DeployResponse { workflows, warnings })
+    Ok(DeployResponse { workflows })
 }
 
 /// Returns the end of the topic, or the position of the workflow that `group` names if that has not joined its group yet.
@@ -157,8 +154,7 @@ fn triggers_of(class: &str) -> ReadTriggersRequest {
 }
 
 fn shown(class: Class, Triggers { schedule, topic, settings, .. }: Triggers) -> Workflow {
-    let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, edition, release, .. } =
-        class;
+    let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, release, .. } = class;
     let name = triggers_of(&name).name;
     let TriggerSettings { group, max_attempts, backoff_ms, max_backoff_ms, .. } = settings;
     Workflow {
@@ -177,7 +173,6 @@ fn shown(class: Class, Triggers { schedule, topic, settings, .. }: Triggers) -> 
         max_attempts,
         backoff_ms,
         max_backoff_ms,
-        edition,
         release,
     }
 }

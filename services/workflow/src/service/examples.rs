@@ -4,7 +4,6 @@ use crate::api::*;
 use sdk::{Json, Service, Time};
 use serde_json::json;
 use service_support_guest::code::digest;
-use std::time::Duration;
 
 pub const REVIEW: &str = "export const review = workflow(async (flow, { title }) => { \
     if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })";
@@ -38,7 +37,7 @@ pub fn add(service: Service) -> Service {
         .example(
             "List the failed runs",
             ListRequest::default().name(name()).status("failed".into()),
-            ListResponse::default().runs(vec![failed.expires(Some(Time(0).plus(Duration::from_secs(30 * 86_400))))]),
+            ListResponse::default().runs(vec![failed]),
         )
         .example(
             "Read the log",
@@ -70,7 +69,7 @@ pub fn add(service: Service) -> Service {
         )
         .example(
             "Cancel a run, and let its code undo its steps",
-            CancelV2Request::default().name(name()).id(second()).undo(true),
+            CancelRequest::default().name(name()).id(second()).undo(true),
             CancelResponse { status: "cancelled".into() },
         )
         .example(

@@ -4,12 +4,12 @@ mod definitions;
 pub mod examples;
 mod runs;
 mod subscription;
-mod triggers;
+pub mod triggers;
 mod versions;
 
 use crate::api::*;
 use sdk::prelude::*;
-use wire::edition::BAD_EDITION;
+use sdk::screen::BAD_RELEASE;
 
 /// Returns the `workflow` service. It needs the `actor` service, and `event` for topics.
 pub fn service() -> Service {
@@ -33,7 +33,6 @@ pub fn service() -> Service {
         .handler(definitions::describe)
         .handler(definitions::logs)
         .handler(definitions::delete)
-        .handler(runs::cancel_v2)
         .handler(definitions::rollback)
         .handler(runs::retry_all)
         .handler(definitions::backlog)
@@ -49,7 +48,7 @@ pub fn service() -> Service {
             BAD_RUNTIME,
             BAD_SOURCE,
             BAD_ENV,
-            BAD_EDITION,
+            BAD_RELEASE,
             BAD_CODE,
             BAD_SCHEDULE,
             BAD_TRIGGER,
@@ -60,7 +59,6 @@ pub fn service() -> Service {
         .refuses::<StatusRequest>(&[RUN_NOT_FOUND])
         .refuses::<ListRequest>(&[BAD_STATUS])
         .refuses::<CancelRequest>(&[RUN_NOT_FOUND, RUN_FINISHED])
-        .refuses::<CancelV2Request>(&[RUN_NOT_FOUND, RUN_FINISHED])
         .refuses::<RollbackRequest>(&[WORKFLOW_NOT_FOUND, VERSION_NOT_FOUND, BUSY])
         .refuses::<RetryAllRequest>(&[WORKFLOW_NOT_FOUND])
         .refuses::<UpgradeRequest>(&[WORKFLOW_NOT_FOUND, RUN_NOT_FOUND, RUN_FINISHED])

@@ -1,7 +1,6 @@
 //! The handlers for runs. Each passes its request on to the run's actor.
 
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use service_actor::LoadRequest;
 use service_actor::runs::{
@@ -11,7 +10,6 @@ use service_support_common::inner;
 use service_support_guest::code::digest;
 use service_support_guest::directory::normal;
 use service_support_guest::gateway::Context;
-use wire::error::reasons::UPGRADE_PENDING;
 
 const STATUSES: [&str; 4] = ["running", "completed", "failed", "cancelled"];
 /// How many runs `RetryAll` replays at a time.
@@ -47,40 +45,32 @@ pub async fn signal(cx: Cx, req: SignalRequest) -> Result<SignalResponse> {
 }
 
 pub async fn cancel(cx: Cx, req: CancelRequest) -> Result<CancelResponse> {
-    Ok(CancelResponse { status: inner::call(&cx, message(req.name, req.id, "cancel", req.context)).await?.status })
-}
-
-pub async fn cancel_v2(cx: Cx, req: CancelV2Request) -> Result<CancelResponse> {
     let message = message(req.name, req.id, if req.undo { "undo" } else { "cancel" }, req.context);
     Ok(CancelResponse { status: inner::call(&cx, message).await?.status })
 }
 
-/// Before format 6 no run is pinned, and older nodes do not know the method `upgrade`.
-fn retry_method(cx: &Cx, upgrade: bool) -> &'static str {
-    if upgrade && cx.is_active(Format::V6) { "upgrade" } else { "retry" }
+fn retry_method(upgrade: bool) -> &'static str {
+    if upgrade { "upgrade" } else { "retry" }
 }
 
 pub async fn retry(cx: Cx, req: RetryRequest) -> Result<RetryResponse> {
     let remedies = Remedies::default().afresh(req.afresh).allow(req.allow).skip(req.skip);
-    // Gate: remedies of retries.
-    if remedies != Remedies::default() && !cx.is_active(Format::V7) {
-        return Err(UPGRADE_PENDING.refuse("afresh, allow and skip can be used once every node has been upgraded"));
-    }
-    let message = message(req.name, req.id, retry_method(&cx, req.upgrade), req.context);
+    let message = message(req.name, req.id, retry_method(req.upgrade), req.context);
     let message = message.force(req.force).remedies(remedies);
     Ok(RetryResponse { status: inner::call(&cx, message).await?.status })
 }
 
 pub async fn retry_all(cx: Cx, req: RetryAllRequest) -> Result<RetryAllResponse> {
     // A repeated call finds other runs. It needs no stored replies, because it never forces a retry.
-    let (cx, method) = (&fresh(&cx), retry_method(&cx, req.upgrade));
+    let (cx, method) = (&fresh(&cx), retry_method(req.upgrade));
     call_actor(cx, &req.name, LoadRequest::default().entity(workflow_entity(&req.name))).await?;
     let failed = RunsRequest::default().prefix(req.name + "/").status("failed".into());
     let page = inner::call(cx, failed.limit(req.limit).cursor(req.cursor)).await?;
     let chosen = page.runs.into_iter().filter(|run| req.version == 0 || run.version == req.version);
     let (mut messages, mut runs) = (vec![], vec![]);
     for run in chosen {
-        if run.parent.is_empty() {
+        // The parent of a run that has stopped is still waiting for it.
+        if run.parent.is_empty() || run.reason == NEEDS_REVIEW {
             messages.push(message(run.name, run.id, method, Context::default()));
         } else {
             let error = format!("its parent {} may have reacted to the failure, so retry the parent", run.parent);

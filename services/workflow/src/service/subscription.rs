@@ -1,9 +1,8 @@
 //! Keeps a workflow in the consumer group of its topic. [`service_event::trigger`] describes the protocol.
 //!
-//! Before format 7 a workflow kept its own position. It hands that to its group at the first opportunity.
+//! A workflow that format 5 or 6 has stored has its own position. It hands that to its group at the first opportunity.
 
 use crate::api::*;
-use sdk::Format;
 use sdk::prelude::*;
 use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
 use service_event::{LagRequest, WORKFLOW_WATCHER};
@@ -14,15 +13,9 @@ pub fn consumer(name: &str) -> String {
     format!("{WORKFLOW_WATCHER}{name}")
 }
 
-/// Returns whether triggers read their topics through consumer groups.
-pub fn uses_groups(tx: &Tx) -> bool {
-    // Gate: consumer groups for workflows.
-    tx.is_active(Format::V7)
-}
-
 /// Moves the workflow's own position to its group, if it has one. Returns whether `triggers` has changed.
 pub fn convert(tx: &mut Tx, triggers: &mut Triggers) -> Result<bool> {
-    if triggers.topic.is_empty() || triggers.is_in_group || !uses_groups(tx) {
+    if triggers.topic.is_empty() || triggers.is_in_group {
         return Ok(false);
     }
     // The group delivers the events of an unfinished batch again, whose runs then exist already.

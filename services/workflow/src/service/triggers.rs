@@ -2,7 +2,6 @@
 //!
 //! A run's id is derived from its scheduled time or its event, so a job that is repeated does not start a run twice.
 //! The `event` service sends `Wake` when the workflow's [group](subscription) has an event, as it does for functions.
-//! Until format 7 is active there is no group, and `Advance` stores the position.
 
 use super::{runs, subscription};
 use crate::api::*;
@@ -13,8 +12,8 @@ use sdk::trace::Subject;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
-use service_event::trigger::{Delivery, SettleRequest, TriggerSettings, peek};
-use service_event::{AfterRequest, CausesRequest, ConsumeResponse, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
+use service_event::trigger::{Delivery, SettleRequest, peek};
+use service_event::{TopicEvent, WORKFLOW_WATCHER};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::logs;
 use service_support_guest::triggers::*;
@@ -43,12 +42,9 @@ pub fn set(tx: &mut Tx, req: SetTriggersRequest) -> Result<Triggers> {
         tx.cancel_job(EVENTS)?;
         tx.cancel_timer(EVENTS)?;
     }
-    // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
-    let has_groups =
-        subscription::uses_groups(tx) || old.is_in_group || triggers.settings != TriggerSettings::default();
-    triggers.is_in_group = has_groups && !triggers.topic.is_empty();
+    triggers.is_in_group = !triggers.topic.is_empty();
     if triggers != old {
-        watch(tx, &triggers)?;
+        watch(tx, triggers.clone())?;
     }
     if triggers == Triggers::default() {
         tx.delete(&TRIGGERS)?
@@ -83,17 +79,13 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     if triggers.topic.is_empty() {
         return Ok(Done {});
     }
-    if tx.fired().is_some() && !triggers.is_in_group {
-        rewatch_later(tx)?;
-    }
     if subscription::convert(tx, &mut triggers)? {
         tx.put(&TRIGGERS, &triggers)?;
         rewatch_later(tx)?;
     } else if is_running(tx, EVENTS)? {
         return Ok(Done {});
     } else if req.why.is_empty() {
-        let Triggers { topic, position, is_in_group, .. } = triggers;
-        let consume = ConsumeRequest { name: req.name.clone(), topic, after: position, is_in_group };
+        let consume = ConsumeRequest::default().name(req.name.clone()).topic(triggers.topic);
         tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
     } else {
         tx.set_timer(EVENTS, tx.now().plus(BLOCKED_WAIT), req.why(String::new()))?;
@@ -101,11 +93,7 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
-    if !req.is_in_group {
-        return Box::pin(consume_without_group(job, req)).await;
-    }
-    let ConsumeRequest { name, topic, after, is_in_group } = req;
+pub async fn consume(job: Job, ConsumeRequest { name, topic, .. }: ConsumeRequest) -> Result<()> {
     // A repeated job finds other events, so the calls of each attempt have request ids of their own.
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
     for _ in 0..BATCH_MAX {
@@ -122,10 +110,10 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             cx.call(log(&name, "warn", line)).await?;
         }
     }
-    cx.call(AdvanceRequest { name, topic, from: after, to: after, is_in_group }).await.map(drop)
+    cx.call(AdvanceRequest { name, topic }).await.map(drop)
 }
 
-fn run_id(event: &ConsumeResponse) -> String {
+fn run_id(event: &TopicEvent) -> String {
     format!("event-{}", event.id)
 }
 
@@ -139,7 +127,7 @@ async fn has_earlier_run(cx: &Cx, delivery: &Delivery) -> Result<bool> {
 }
 
 /// Starts the run of an event, or returns why the event can have none.
-async fn start_for(job: &Job, name: &str, event: &ConsumeResponse, cause: Cause) -> Result<Option<String>> {
+async fn start_for(job: &Job, name: &str, event: &TopicEvent, cause: Cause) -> Result<Option<String>> {
     let input = Json(event.message.0.clone().into());
     if wire::exact::print(input.0.to_string()).len() > VALUE_BYTES_MAX {
         return Ok(Some(format!("an input may have {VALUE_BYTES_MAX} bytes")));
@@ -153,43 +141,12 @@ async fn start_for(job: &Job, name: &str, event: &ConsumeResponse, cause: Cause)
     }
 }
 
-async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, .. }: ConsumeRequest) -> Result<()> {
-    let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
-    // The events of a batch have consecutive positions, but older ones may have expired.
-    let mut to = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
-    let gap = batch.events.first().filter(|first| first.gap);
-    if let Some(line) = gap.and_then(|first| describe_gap(&topic, after, to, first.timestamp)) {
-        job.under(&format!(" gap {} {}", job.id(), job.attempt())).call(log(&name, "warn", line)).await?;
-    }
-    batch.events.truncate(BATCH_MAX);
-    let mut causes = read_causes(&job, CausesRequest::of(&topic, &batch.events)).await.contexts.into_iter();
-    for event in batch.events {
-        let cause = Cause { context: causes.next().unwrap_or_default(), lineage: 0 };
-        if let Some(why) = start_for(&job, &name, &event, cause).await? {
-            let id = run_id(&event);
-            let (cx, topic) = (job.under(&format!(" dead {name} {id}")), format!("{topic}.dead"));
-            let line = format!("[{id}] the event was moved to the topic {topic}: {why}");
-            cx.call(PublishRequest { topic, message: event.message, key: event.key }).await?;
-            cx.call(log(&name, "error", line)).await?;
-        }
-        to += 1;
-    }
-    // A repeated job may find more events, so each attempt makes this call under its own request id.
-    let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
-    cx.call(AdvanceRequest { name, topic, from: after, to, is_in_group: false }).await.map(drop)
-}
-
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
     tx.keep_reply_until(tx.now().plus(Duration::from_secs(60)));
-    let is_current = |triggers: &Triggers| {
-        triggers.topic == req.topic && triggers.position == req.from && triggers.is_in_group == req.is_in_group
-    };
-    let Some(triggers) = tx.get(&TRIGGERS)?.filter(is_current) else { return Ok(Done {}) };
+    let Some(triggers) = tx.get(&TRIGGERS)?.filter(|triggers| triggers.topic == req.topic) else { return Ok(Done {}) };
     report_long_pause(tx, &triggers)?;
-    let triggers = triggers.position(req.to);
     tx.cancel_job(EVENTS)?;
-    watch(tx, &triggers)?;
-    tx.put(&TRIGGERS, &triggers).map(|()| Done {})
+    watch(tx, triggers).map(|()| Done {})
 }
 
 /// Starts a run under a fixed request id, so that a repeated job does not start it again even if the run has finished
@@ -226,18 +183,17 @@ pub fn watch_again(tx: &mut Tx) -> Result<Vec<String>> {
         return Ok(vec![]);
     }
     let triggers = tx.get_or_default(&TRIGGERS)?;
-    watch(tx, &triggers).map(|()| vec![])
+    watch(tx, triggers).map(|()| vec![])
 }
 
-fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
+fn watch(tx: &mut Tx, mut triggers: Triggers) -> Result<()> {
     if triggers.topic.is_empty() {
         return tx.cancel_timer(REWATCH);
     }
-    if triggers.is_in_group {
-        subscription::renew(tx, triggers)?;
+    if subscription::convert(tx, &mut triggers)? {
+        tx.put(&TRIGGERS, &triggers)?;
     } else {
-        let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
-        tx.send(watch.function(subscription::consumer(tx.key())))?.or_parked();
+        subscription::renew(tx, &triggers)?;
     }
     rewatch_later(tx)
 }

@@ -3,14 +3,11 @@
 use super::runs::{call_actor, fresh};
 use crate::api::*;
 use sdk::prelude::*;
+use service_actor::LoadRequest;
 use service_actor::runs::{self, CHECK_MOVE, MOVE, RunsRequest, RunsResponse, run_entity, workflow_entity};
-use service_actor::{LoadRequest, StoreRequest};
 use service_support_common::inner;
 
 const UPGRADES_AT_ONCE: usize = 8;
-const STRANDED_SHOWN: usize = 20;
-/// A deploy looks for runs without a version in at most this many pages of 1,000.
-const PAGES_MAX: usize = 20;
 
 fn unfinished(name: &str) -> RunsRequest {
     RunsRequest::default().prefix(format!("{name}/")).status(runs::UNFINISHED.into())
@@ -53,48 +50,7 @@ async fn candidates(cx: &Cx, req: &UpgradeRequest, in_use: i32) -> Result<RunsRe
     Ok(RunsResponse::default().runs(vec![Run::default().id(run.id).status(run.status).version(run.version)]))
 }
 
-fn can_list(cx: &Cx) -> bool {
-    // Gate: lists of pinned runs.
-    cx.is_active(sdk::Format::V7)
-}
-
 /// Returns the versions to which runs are pinned.
 pub async fn pinned(cx: &Cx, name: &str) -> Result<Vec<PinnedVersion>> {
-    if !can_list(cx) {
-        return Ok(vec![]);
-    }
     Ok(inner::call(cx, runs::ReadPinsRequest::default().entity(workflow_entity(name))).await?.versions)
-}
-
-/// If a change turns pinning on, returns a warning about the runs whose versions have already been deleted.
-pub async fn stranded_runs(cx: &Cx, name: &str, change: &StoreRequest) -> Result<Option<String>> {
-    let pins = change.shape.is_pinned || change.settings.rules().pins_runs;
-    let load = LoadRequest::default().entity(change.entity.clone());
-    if !pins || change.revision.is_empty() || !can_list(cx) || call_actor(cx, name, load).await?.is_pinned {
-        return Ok(None);
-    }
-    let describe = runs::DescribeWorkflowRequest::default().entity(change.entity.clone());
-    let kept = call_actor(cx, name, describe).await?.versions;
-    let mut request = unfinished(name).limit(1000);
-    let mut ids = vec![];
-    for _ in 0..PAGES_MAX {
-        let page = inner::call(cx, request.clone()).await?;
-        let stranded = page.runs.iter().filter(|run| kept.iter().all(|one| one.version != run.version));
-        ids.extend(stranded.map(|run| run.id.clone()));
-        request.cursor = page.cursor;
-        if request.cursor.is_empty() {
-            break;
-        }
-    }
-    if ids.len() > STRANDED_SHOWN || !request.cursor.is_empty() {
-        ids.truncate(STRANDED_SHOWN);
-        ids.push("possibly others".into());
-    }
-    Ok((!ids.is_empty()).then(|| {
-        format!(
-            "these runs cannot keep their versions, which no longer exist: {}. `commons workflow upgrade {name} \
-             --dry-run` shows whether the version in use fits them",
-            ids.join(", ")
-        )
-    }))
 }

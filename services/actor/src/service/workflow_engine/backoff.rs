@@ -9,7 +9,7 @@ use std::time::Duration;
 const RETRIES_MAX: u32 = 20;
 /// A back-off doubles up to this value or its first one, whichever is greater.
 const BACKOFF_SECONDS_MAX: f64 = 3600.0;
-/// The outage that a step outlasts by default since edition 2027, and the retries that the default back-off needs for it.
+/// The outage that a step outlasts by default, and the retries that the default back-off needs for it.
 const OUTAGE_SECONDS: f64 = 86_400.0;
 const OUTAGE_RETRIES_MAX: u32 = 35;
 

@@ -3,7 +3,7 @@
 //! To undo, the run first *stops*: it begins nothing new, and waits for its attempts and children. The code gets the
 //! results of those that succeed, so it knows what there is to undo. Their failures are held back, because the steps of
 //! a `catch` would be cancelled too. Then every unfinished row fails with [`RUN_CANCELLED`], at the same place in every
-//! replay. In edition 2027, only [`cleanup`](super::cleanup) follows. In edition 2026, the run goes on as usual.
+//! replay. Only [`cleanup`](super::cleanup) follows.
 
 use super::children;
 use super::journal::*;
@@ -12,26 +12,14 @@ use sdk::prelude::*;
 const RUN_CANCELLED: Reason = Reason::conflict("run_cancelled");
 
 impl State {
-    /// Returns whether a cancellation has been thrown into the code.
-    pub fn has_thrown(&self) -> bool {
-        self.undo == Undo::Thrown || self.was_thrown
-    }
-
-    /// Returns whether the cancellation has been thrown, and still applies to everything that is not protected.
+    /// Returns whether the cancellation has been thrown, so that it applies to everything that is not protected.
     pub fn is_cleaning_up(&self) -> bool {
-        self.undo == Undo::Thrown && self.rules().cancellation_persists
+        self.undo == Undo::Thrown
     }
 
     /// Returns whether a row must neither begin nor fail, because the cancellation applies to it.
     pub fn holds_back(&self, step: &StoredStep) -> bool {
-        // A step that a deploy has added comes before the code that knows what to undo.
-        let is_exempt = step.is_protected || step.is_added && step.kind == Kind::Step;
-        match &self.undo {
-            Undo::None => false,
-            Undo::Requested => !is_exempt,
-            Undo::Stopping { cleanup } => !(is_exempt || cleanup.contains(&key(step.kind, &step.name))),
-            Undo::Thrown => self.is_cleaning_up() && !step.is_protected,
-        }
+        self.undo != Undo::None && !step.is_protected
     }
 }
 
@@ -39,7 +27,7 @@ impl StoredStep {
     /// Returns whether the cancellation of the run was thrown at this row.
     pub fn is_cancelled(&self, state: &State) -> bool {
         let has_reason = self.error.as_ref().is_some_and(|error| error.reason == RUN_CANCELLED.word);
-        state.has_thrown() && self.has_failed() && has_reason
+        state.is_cleaning_up() && self.has_failed() && has_reason
     }
 }
 
@@ -53,17 +41,15 @@ impl Journal {
     /// Fails unless the run can be cancelled at once.
     pub fn check_cancellable(&self) -> Result<()> {
         // This is how to end a run that keeps asking for steps after its cancellation.
-        if self.state.status != Status::Failed || !self.state.rules().cancellation_persists {
+        if self.state.status != Status::Failed {
             self.check_running()?;
         }
         Ok(())
     }
 
     /// Stores a request to undo, on which a failed run acts when it is retried.
-    pub fn request_undo(&mut self, can_undo_again: bool) {
-        let has_gone_on = self.is_running() && self.state.undo == Undo::Thrown && !self.state.is_cleaning_up();
-        if self.state.undo == Undo::None || has_gone_on && can_undo_again {
-            self.state.was_thrown = has_gone_on;
+    pub fn request_undo(&mut self) {
+        if self.state.undo == Undo::None {
             self.state.undo = Undo::Requested;
         }
     }
@@ -73,25 +59,25 @@ impl Journal {
         self.steps.values().any(|row| row.name == name && row.is_cancelled(&self.state))
     }
 
-    /// Begins to stop all rows but those whose keys are in `cleanup`.
-    pub fn stop(&mut self, cleanup: Vec<String>) {
-        self.state.undo = Undo::Stopping { cleanup };
+    /// Begins to stop all rows that are not protected.
+    pub fn begin_stopping(&mut self) {
+        self.state.undo = Undo::Stopping {};
         self.tell_children(children::UNDO);
     }
 
     /// Throws the cancellation if the run has stopped, and returns whether it did. The function must have got all
     /// results.
     pub fn throw_if_stopped(&mut self) -> bool {
-        if !matches!(self.state.undo, Undo::Stopping { .. }) || self.is_busy() {
+        if self.state.undo != (Undo::Stopping {}) || self.is_busy() {
             return false;
         }
         // Code that waits only for protected rows would not learn of the cancellation before it applies.
         let has_target = self.steps.values().any(|row| row.order == 0 && self.state.holds_back(row));
-        if !has_target && self.state.rules().cancellation_persists {
-            return false;
+        if has_target {
+            self.throw_at(|_| true);
+            self.state.undo = Undo::Thrown;
         }
-        self.throw();
-        true
+        has_target
     }
 
     /// Returns whether a step, a child or a sleep is going on that the cancellation lets finish.
@@ -102,11 +88,6 @@ impl Journal {
             StepStatus::Waiting if step.kind == Kind::Sleep => !self.state.holds_back(step),
             _ => step.is_running_child(),
         })
-    }
-
-    pub(super) fn throw(&mut self) {
-        self.throw_at(|_| true);
-        self.state.undo = Undo::Thrown;
     }
 
     /// Fails some of the unfinished rows that are held back, in the order in which they were requested.

@@ -4,6 +4,7 @@ use super::children::{Args, CANCEL, ENDED, START, UNDO, message};
 use super::journal::*;
 use super::messages::TurnContext;
 use super::name_and_id;
+use super::review::Review;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Message};
 use sdk::prelude::*;
@@ -32,7 +33,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
         ENDED => journal.record_child(args),
         START => {
             journal.state.parent = args.parent;
-            if journal.state.status != Status::Failed {
+            if journal.state.status != Status::Failed || journal.is_stopped() {
                 journal.tell_parent();
             } else if let Err(error) =
                 journal.retry(args.child.force, &Remedies::default().afresh(args.child.afresh), context)
@@ -40,24 +41,23 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
                 return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
             }
         }
-        UNDO if matches!(journal.state.status, Status::Running | Status::Failed) => {
-            journal.request_undo(context.can_undo_again)
-        }
-        _ if !journal.is_running() => {}
+        UNDO if matches!(journal.state.status, Status::Running | Status::Failed) => journal.request_undo(),
+        _ if !journal.is_unfinished() => {}
         _ => journal.cancel(),
     }
     Ok(None)
 }
 
 fn create(run: &mut Option<Journal>, args: Args, context: &TurnContext) -> Option<DeliverRequest> {
-    let (Args { parent, child, value: input, .. }, now) = (args, context.now);
+    let (Args { parent, child, value: input, is_migrated, .. }, now) = (args, context.now);
     if child.has_run && !child.force {
         let why = "the child run was deleted or has expired. A forced retry starts it again from the top";
         return Some(failure(&parent, StepError::of(RUN_NOT_FOUND, why)));
     }
     // A restored parent that starts the child again gives its steps the same keys.
     let seed = format!("{}-{}", parent.row, parent.number);
-    let state = State { seed, input, parent, created: now, updated: now, edition: context.edition, ..State::default() };
+    let review = if is_migrated { Review::Passed } else { Review::None };
+    let state = State { seed, input, parent, created: now, updated: now, review, ..State::default() };
     *run = Some(Journal { state, ..Journal::default() });
     None
 }

@@ -2,7 +2,7 @@
 //!
 //! The two exchange messages, which are committed with their turns and arrive once and in order. The parent sends
 //! [`START`] when its code asks for the child, and again for each retry. Every `START` is answered with [`ENDED`], so a
-//! parent never reads its child, which may have expired. All of this needs format 6.
+//! parent never reads its child, which may have expired.
 
 use super::journal::*;
 use crate::api::runs::*;
@@ -45,6 +45,9 @@ pub(super) struct Args {
     /// The child's input or result.
     pub(super) value: Json,
     pub(super) error: Option<StepError>,
+    /// Whether the parent is a [migrated](super::review) run, which makes the child one too.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_migrated: bool,
 }
 
 pub(super) fn message(entity: &str, method: &str, args: Args) -> DeliverRequest {
@@ -98,7 +101,8 @@ impl StoredStep {
         self.started.get_or_insert(state.updated);
         let (row, depth) = (self.attempt.clone(), state.parent.depth + 1);
         let parent = Parent { entity: entity.into(), row, number: self.attempts, depth };
-        message(&self.child.entity, START, Args { parent, child: self.child.clone(), value: wanted.input, error: None })
+        let (child, is_migrated) = (self.child.clone(), state.is_migrated());
+        message(&self.child.entity, START, Args { parent, child, value: wanted.input, error: None, is_migrated })
     }
 }
 
@@ -109,6 +113,8 @@ impl Journal {
         let error = match status {
             _ if parent.entity.is_empty() => return,
             Status::Running => return,
+            // The parent would compensate for work that has not failed.
+            Status::Failed if self.is_stopped() => return,
             Status::Completed => None,
             Status::Cancelled => Some(StepError::of(CHILD_CANCELLED, "the child run was cancelled")),
             Status::Failed => Some(self.error_for_parent(error)),
@@ -116,12 +122,16 @@ impl Journal {
         // A child whose workflow is misspelt has done nothing, so new code may ask for another in its place.
         let child = Child { has_run: !self.steps.is_empty() || self.state.restarts > 0, ..Child::default() };
         let value = if error.is_none() { result.clone() } else { Json::default() };
-        self.outbox.push(message(&parent.entity, ENDED, Args { parent: parent.clone(), child, value, error }));
+        let args = Args { parent: parent.clone(), child, value, error, ..Args::default() };
+        self.outbox.push(message(&parent.entity, ENDED, args));
     }
 
     /// Returns the error of a failed run, whose outcome is unknown if that of the step that ended it is.
     pub(super) fn error_for_parent(&self, message: &str) -> StepError {
         let is_unknown = |step: &StoredStep| step.name == self.state.failed_step && step.status == StepStatus::Unknown;
+        if self.steps.values().any(|row| row.has_returned && row.is_withheld(&self.state)) {
+            return StepError::after_return(message);
+        }
         StepError { is_unknown: self.steps.values().any(is_unknown), ..StepError::of(CHILD_FAILED, message) }
     }
 
@@ -137,8 +147,8 @@ impl Journal {
         }
     }
 
-    pub(super) fn record_child(&mut self, Args { parent, child, value, mut error }: Args) {
-        let too_large = self.check_room(&value).err().map(StepError::unstored);
+    pub(super) fn record_child(&mut self, Args { parent, child, value, mut error, .. }: Args) {
+        let too_large = self.check_room(&value).err().map(StepError::after_return);
         let is_meant = |step: &&mut StoredStep| {
             step.is_running_child() && step.attempt == parent.row && step.attempts == parent.number
         };
@@ -148,8 +158,10 @@ impl Journal {
         if let Some(error) = error.as_mut().filter(|_| !child.has_run) {
             error.is_unknown |= step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
         }
-        match error.or(too_large) {
-            Some(error) if self.state.holds_back(step) => {
+        let error = error.or(too_large);
+        step.has_returned = error.as_ref().is_some_and(StepError::is_after_return);
+        match error {
+            Some(error) if self.state.holds_back(step) && !step.has_returned => {
                 (step.status, step.error) = (StepStatus::Pending, Some(error))
             }
             Some(error) => step.fail(&mut self.state, error),

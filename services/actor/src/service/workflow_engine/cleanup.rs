@@ -1,4 +1,4 @@
-//! What a run of edition 2027 does after its [cancellation](super::cancel) has been thrown.
+//! What a run does after its [cancellation](super::cancel) has been thrown.
 //!
 //! Only *protected* rows, which have `cancellable: false`, still begin. Any other new row is *undecided*: it may be or
 //! lead to a refund that must not vanish, or work that must not be done. It therefore fails the run, and a retry allows
@@ -31,7 +31,7 @@ impl Journal {
         }
         let undecided = open.iter().filter_map(|key| self.steps.get(key)).filter(|row| self.is_undecided(row));
         if let Some(error) = error_of_undecided(undecided) {
-            self.conclude(End { error: Some(error), ..End::default() });
+            self.conclude(End { error: Some(error), breaks_rule: true, ..End::default() });
         } else if let Some(mut end) = end.filter(|_| open.is_empty()) {
             self.conclude(self.take_failed_cleanup(&mut end).unwrap_or(end));
         }
@@ -48,7 +48,7 @@ impl Journal {
         {
             let error =
                 format!("the step {:?} failed during the cancellation: {}", row.name, row.error.as_ref()?.message);
-            return Some(End { error: Some(error), step: row.name.clone(), ..End::default() });
+            return Some(End { error: Some(error), step: row.name.clone(), breaks_rule: true, ..End::default() });
         }
         let unawaited = end.unawaited.take()?;
         let is_cancelled_work = self.steps.values().any(|row| row.name == unawaited.step && !row.is_protected);

@@ -94,8 +94,8 @@ async fn ask(cx: &Cx, loaded: &Loaded, endpoint: &str, request: Value) -> Result
         service: "db".into(),
         endpoint: endpoint.into(),
         json: request.to_string(),
-        request_id: String::new(),
         time: CALL_TIME,
+        ..GuestCall::default()
     };
     Ok(serde_json::from_str(&load::gateway(cx)?.call(call).await?).unwrap_or_default())
 }

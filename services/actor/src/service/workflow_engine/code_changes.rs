@@ -1,4 +1,4 @@
-//! What a run stores about the changes of its code. It is written from format 7 on, as JSON, so no serde name may change.
+//! What a run stores about the changes of its code. It is stored as JSON, so no serde name may change.
 
 use sdk::prelude::*;
 use std::collections::BTreeSet;
@@ -6,10 +6,8 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CodeChanges {
-    /// The digest of the script to which the run's edition pins it, if it does.
+    /// The digest of the script to which the run is pinned, if that was recorded.
     pub script: String,
-    /// The first version that the run has left because of a deploy, or 0.
-    pub left_version: i32,
     /// The differences with which the run has gone on. They do not keep it from a later version.
     pub differences: Differences,
 }
@@ -29,9 +27,4 @@ impl CodeChanges {
     pub fn admits(&self, digest: &str) -> bool {
         self.script.is_empty() || self.script == digest
     }
-}
-
-pub fn are_recorded(cx: &Cx) -> bool {
-    // Gate: checks of the histories of runs.
-    cx.is_active(sdk::Format::V7)
 }

@@ -11,7 +11,7 @@ impl StoredStep {
         self.started.is_some() || self.attempts > 0 || self.order > 0
     }
 
-    fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         let noun = match self.kind {
             Kind::Step => "step",
             Kind::Sleep => "sleep",
@@ -19,10 +19,6 @@ impl StoredStep {
             Kind::Child => "child",
         };
         format!("the {noun} {:?}", self.name)
-    }
-
-    fn is_completed_work(&self) -> bool {
-        self.kind.has_effects() && self.status == StepStatus::Completed
     }
 }
 
@@ -53,11 +49,6 @@ impl Journal {
         })
     }
 
-    /// Works like [`Journal::first_difference`], but only for the completed steps and children that the code leaves out.
-    pub fn first_abandoned_work(&self, found: &Differences) -> Option<String> {
-        self.begun_rows().into_iter().filter(|row| row.is_completed_work()).find_map(|row| self.omission(row, found))
-    }
-
     fn omission(&self, row: &StoredStep, found: &Differences) -> Option<String> {
         let known = &self.state.changes.differences;
         let is_new = found.unasked.contains(&row.position) && !known.unasked.contains(&row.position);
@@ -67,30 +58,20 @@ impl Journal {
 
     /// Records the differences with which the run goes on, and returns a warning if it has abandoned further rows.
     pub fn record_differences(&mut self, replayed: &Replayed) -> Option<String> {
-        // Code that has paused or thrown may still reach the rows.
-        let found = self.differences_of(replayed).filter(|_| !replayed.is_paused && replayed.error().is_none())?;
+        // Code that has thrown may still reach the rows.
+        let found = self.differences_of(replayed).filter(|_| replayed.error().is_none())?;
         let is_known = found.unasked.is_subset(&self.state.changes.differences.unasked);
         self.state.changes.differences = found;
         if is_known { None } else { self.abandoned_rows() }
     }
 
-    fn abandoned_rows(&self) -> Option<String> {
+    /// Returns a warning about the rows that have begun, and that the code does not ask for.
+    pub fn abandoned_rows(&self) -> Option<String> {
         let mut rows = self.begun_rows();
         rows.retain(|row| self.state.changes.differences.unasked.contains(&row.position));
         let titles: Vec<_> = rows.iter().take(ABANDONED_SHOWN).map(|row| row.title()).collect();
         let listed = titles.join(", ") + if rows.len() > ABANDONED_SHOWN { " and more" } else { "" };
         (!rows.is_empty())
             .then(|| format!("the code no longer asks for {listed}, which the run had begun. Check the run's effects"))
-    }
-
-    pub fn warnings_of_changes(&self) -> Vec<String> {
-        let left = self.state.changes.left_version;
-        let unchecked = (left > 0).then(|| {
-            format!(
-                "the run has gone from version {left} to other code without a check, so it may have changed earlier \
-                 decisions. Edition 2027 or the option pinned keeps runs on their versions"
-            )
-        });
-        self.abandoned_rows().into_iter().chain(unchecked).collect()
     }
 }

@@ -2,13 +2,13 @@
 //! and rows, so no serde name may change.
 
 use super::code_changes::CodeChanges;
+use super::review::Review;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Entry};
 use sdk::prelude::*;
 use sdk::runtime::JOB_CALLS_KEPT;
 use serde::de::DeserializeOwned;
 use serde_json::json;
-use service_support_guest::edition::Rules;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -41,7 +41,7 @@ pub enum Kind {
     Step,
     Sleep,
     Signal,
-    /// A child run. It is written from format 6 on.
+    /// A child run.
     Child,
 }
 
@@ -100,7 +100,7 @@ pub struct State {
     /// The warnings of the last replay, such as the failures that nothing has awaited.
     #[serde(skip_serializing_if = "is_default")]
     pub warnings: Vec<String>,
-    /// The version of the workflow in the last replay. This and the following fields are written from format 6 on.
+    /// The version of the workflow in the last replay.
     #[serde(skip_serializing_if = "is_default")]
     pub version: i32,
     #[serde(skip_serializing_if = "is_default")]
@@ -109,25 +109,21 @@ pub struct State {
     pub parent: Parent,
     #[serde(skip_serializing_if = "is_default")]
     pub undo: Undo,
-    /// Whether an earlier cancellation than that of `undo` has been thrown. It is written from format 7 on.
-    #[serde(skip_serializing_if = "is_default")]
-    pub was_thrown: bool,
     /// How often the run has restarted, and when it last did.
     #[serde(skip_serializing_if = "is_default")]
     pub restarts: u32,
     #[serde(skip_serializing_if = "is_default")]
     pub restarted: Option<Time>,
-    /// The orders of the rows that this code no longer asks for, but whose times it needs.
-    #[serde(skip_serializing_if = "is_default")]
-    pub removed: Vec<u32>,
-    /// The edition of the version with which the run started or restarted, or 0 for the default.
-    #[serde(skip_serializing_if = "is_default")]
-    pub edition: i32,
     #[serde(skip_serializing_if = "is_default")]
     pub changes: CodeChanges,
+    #[serde(skip_serializing_if = "is_default")]
+    pub review: Review,
+    /// Why no replay can show that the history of a migrated run keeps its meaning. A forced retry clears it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub doubt: String,
 }
 
-/// How far a cancellation with `undo` has come. It is written from format 6 on.
+/// How far a cancellation with `undo` has come.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Undo {
@@ -135,10 +131,8 @@ pub enum Undo {
     None,
     /// The run begins to stop at its next replay. A failed run keeps the request for its retry.
     Requested,
-    /// The rows whose keys are in `cleanup` may still run. See [`rehearsal`](super::rehearsal).
-    Stopping {
-        cleanup: Vec<String>,
-    },
+    /// The run waits for its attempts and children. The variant is stored as an object.
+    Stopping {},
     Thrown,
 }
 
@@ -151,7 +145,7 @@ pub struct Child {
     pub(super) has_run: bool,
     /// Whether the parent's last retry was forced.
     pub force: bool,
-    /// Whether that retry had `afresh`. It is written from format 7 on.
+    /// Whether that retry had `afresh`.
     #[serde(skip_serializing_if = "is_default")]
     pub afresh: bool,
 }
@@ -169,12 +163,11 @@ pub struct Parent {
     pub(super) depth: u32,
 }
 
-/// A signal's name and value. From format 6 on, it also has its time of arrival if a row was overdue by then, as
-/// happens in a failed run.
+/// A signal's name and value. It also has its time of arrival if a row was overdue by then, as happens in a failed run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Signal(pub String, pub Json, #[serde(default, skip_serializing_if = "Option::is_none")] pub Option<Time>);
 
-/// The version that a run stays on. It is written from format 6 on.
+/// The version that a run stays on.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Pin {
     pub version: i32,
@@ -198,7 +191,7 @@ pub struct StoredStep {
     pub after: u32,
     /// The signal that a wait is for.
     pub signal: String,
-    /// The signals of a wait for the first of several, which has no `signal`. They are written from format 7 on.
+    /// The signals of a wait for the first of several, which has no `signal`.
     #[serde(skip_serializing_if = "is_default")]
     pub any_of: Vec<String>,
     pub policy: Policy,
@@ -209,29 +202,20 @@ pub struct StoredStep {
     /// reset when a retry of the run repeats the step.
     pub failures: u32,
     pub misses: u32,
-    /// For each call of the step, the number of attempts in which it was refused before format 6. Every refusal gives
-    /// the call a new request id.
-    pub refusals: BTreeMap<String, u32>,
     pub result: Json,
     pub error: Option<StepError>,
     pub started: Option<Time>,
     pub finished: Option<Time>,
     pub due: Option<Time>,
-    /// Whether a deploy added the step at a place that the run had passed. See `wasm/prelude/history.js`.
+    /// Whether the work has returned once, and an error was found afterwards. See [`withheld`](super::withheld).
     #[serde(skip_serializing_if = "is_default")]
-    pub is_added: bool,
-    /// Whether a wait takes no signal for now, because it has lost a race.
+    pub has_returned: bool,
+    /// Whether a wait takes no signal, because the function has ended or its code has been replaced.
     #[serde(skip_serializing_if = "is_default")]
     pub is_lost: bool,
-    /// Whether such a wait has a `then` handler. See [`Journal::with_overdue_signals`].
-    #[serde(skip_serializing_if = "is_default")]
-    pub has_handler: bool,
     /// How many random numbers the function had used when it first got the result.
     #[serde(skip_serializing_if = "is_default")]
     pub draws: Option<u64>,
-    /// How many readings the function made between the previous result and this one. See `wasm/prelude/changes.js`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub readings: Option<u64>,
     /// The engine's checkpoint at which the current attempt can begin, if any.
     #[serde(skip_serializing_if = "is_default")]
     pub checkpoint: String,
@@ -246,7 +230,7 @@ pub struct StoredStep {
     pub child: Child,
 }
 
-/// What the last attempt of a step has reported beside its outcome. It is written from format 6 on.
+/// What the last attempt of a step has reported beside its outcome.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Details {
@@ -254,7 +238,7 @@ pub struct Details {
     pub thrown: String,
     /// The first failure inside it that nothing awaited.
     pub unawaited: String,
-    /// Until when the step can be repeated, if its request ids have been extended. It is written from format 7 on.
+    /// Until when the step can be repeated, if its request ids have been extended.
     #[serde(skip_serializing_if = "is_default")]
     pub repeatable_until: Option<Time>,
     #[serde(skip_serializing_if = "is_default")]
@@ -266,8 +250,6 @@ pub struct Details {
 pub struct Memo {
     /// The status and the order that the row has in [`State::checkpoint`].
     pub replayed: Option<(StepStatus, u32)>,
-    /// Whether a rehearsal has made the result up.
-    pub is_pretended: bool,
     result_bytes: OnceLock<usize>,
 }
 
@@ -358,22 +340,11 @@ impl Kind {
     }
 }
 
-impl State {
-    pub fn rules(&self) -> Rules {
-        Rules::of(self.edition)
-    }
-}
-
 impl StepError {
     /// Returns an error that is not retried.
     pub fn of(reason: Reason, message: impl Into<String>) -> StepError {
         let (message, code) = (cut(message.into()), reason.code);
         StepError { message, reason: reason.word.into(), code, is_unknown: false, is_final: true }
-    }
-
-    /// Returns the error of an attempt that has done its work, but whose result cannot be stored.
-    pub fn unstored(message: impl Into<String>) -> StepError {
-        StepError { is_unknown: true, ..StepError::of(crate::api::LIMIT_EXCEEDED, message) }
     }
 
     /// Returns the error of an attempt that was interrupted, so that its outcome is unknown.
@@ -402,7 +373,7 @@ impl StoredStep {
     pub fn finish(&mut self, state: &mut State, status: StepStatus) {
         state.finished += 1;
         (self.status, self.order, self.finished, self.due) = (status, state.finished, Some(state.updated), None);
-        (self.draws, self.readings, self.checkpoint) = Default::default();
+        (self.draws, self.checkpoint) = Default::default();
     }
 
     pub fn fail(&mut self, state: &mut State, error: StepError) {
@@ -448,10 +419,7 @@ impl Journal {
 
     /// Returns whether a step has begun that the function may have asked for because of the outcome of `step`.
     pub fn has_reacted_to(&self, step: &StoredStep) -> bool {
-        // The result of an added step does not count in `after`.
-        let follows =
-            |other: &StoredStep| step.is_added && other.position > step.position && other.started >= step.finished;
-        self.steps.values().any(|other| other.started.is_some() && (other.after >= step.order || follows(other)))
+        self.steps.values().any(|other| other.started.is_some() && other.after >= step.order)
     }
 
     pub fn is_running(&self) -> bool {

@@ -16,10 +16,8 @@ pub const REPORT: &str = "report";
 /// The message that lists the attempts whose request ids now last until its `due`.
 pub const PROTECTED: &str = "protected";
 
-/// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
+/// A step fails after this many attempts whose replay did not reach it. One such miss is normal after an upgrade.
 const MISSES_MAX: u32 = 10;
-/// Before format 6, a step counts the refusals of at most this many calls. Further calls keep their request ids.
-pub const REFUSALS_MAX: usize = 50;
 
 /// The arguments of any message.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -45,7 +43,7 @@ pub struct Args {
 pub struct Report {
     pub result: Json,
     pub error: Option<StepError>,
-    /// The calls that were refused, and may get a new request id. From format 6 on, the step's journal has them.
+    /// Jobs store this struct by position, and those of format 5 had their refused calls here.
     pub refused: Vec<String>,
     /// Whether the step did not begin, because the run was cancelled or the code did not reach it.
     pub is_missed: bool,
@@ -60,12 +58,7 @@ pub struct TurnContext<'a> {
     pub code: &'a str,
     /// The change of version that the message asks for.
     pub planned: Option<&'a Move<'a>>,
-    /// The edition of the version in use.
-    pub edition: i32,
     pub now: Time,
-    pub is_format_6: bool,
-    /// Whether a run can record that it is cancelled for a second time.
-    pub can_undo_again: bool,
 }
 
 /// Handles a message, and returns whether it started the run.
@@ -74,7 +67,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     let Some(journal) = run.as_mut() else {
         if method == START {
             let (seed, input, now) = (message.id.clone(), args.value, context.now);
-            let state = State { seed, input, created: now, updated: now, edition: context.edition, ..State::default() };
+            let state = State { seed, input, created: now, updated: now, ..State::default() };
             *run = Some(Journal { state, ..Journal::default() });
         } else if ![ALARM, REPORT, PROTECTED].contains(&method) {
             return Err(not_found(context.entity));
@@ -89,13 +82,13 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             journal.record_protection(decode(args.value)?, args.due);
             return Ok(false);
         }
-        "signal" => journal.add_signal(args.signal, args.value, now, context.is_format_6)?,
+        "signal" => journal.add_signal(args.signal, args.value, now)?,
         "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
         "undo" => {
             if journal.state.status != Status::Failed {
                 journal.check_running()?;
             }
-            journal.request_undo(context.can_undo_again);
+            journal.request_undo();
         }
         "cancel" => {
             journal.check_cancellable()?;
@@ -113,6 +106,9 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
                 return Ok(false);
             }
             journal.upgrade(planned);
+        }
+        "delete" if journal.is_stopped() => {
+            return Err(RUN_NOT_FINISHED.because("the run has stopped for a review, so cancel it first"));
         }
         "delete" if journal.is_running() || journal.in_flight() > 0 => {
             return Err(RUN_NOT_FINISHED.because("the run or one of its steps is still running"));
@@ -136,16 +132,16 @@ impl Journal {
     /// Records how an attempt has ended, even if the run has been cancelled meanwhile.
     pub fn record(&mut self, attempt: &str, mut report: Report) {
         if let Err(why) = self.check_room(&report.result) {
-            report.error.get_or_insert(StepError::unstored(why));
+            report.error.get_or_insert(StepError::after_return(why));
         }
-        let (is_running, state) = (self.is_running(), &mut self.state);
+        let (is_unfinished, state) = (self.is_unfinished(), &mut self.state);
         let is_meant = |step: &&mut StoredStep| step.status == StepStatus::Running && step.attempt == attempt;
         let Some(step) = self.steps.values_mut().find(is_meant) else { return };
         if report.is_missed {
             (step.status, step.misses) = (StepStatus::Pending, step.misses + 1);
             step.attempts -= u32::from(!report.is_repeated);
             step.started = step.started.filter(|_| step.attempts > 0);
-            if !is_running && report.is_repeated {
+            if !is_unfinished && report.is_repeated {
                 step.fail(state, StepError::unknown("the attempt was cut off, and the run was cancelled"));
             } else if step.misses >= MISSES_MAX {
                 let why = "the workflow does not reach this step each time that it is replayed with the same results";
@@ -154,23 +150,19 @@ impl Journal {
             return;
         }
         let Some(mut error) = report.error else {
-            (step.result, step.refusals) = (report.result, Default::default());
+            (step.result, step.has_returned) = (report.result, false);
             return step.finish(state, StepStatus::Completed);
         };
-        for call in report.refused {
-            if step.refusals.len() < REFUSALS_MAX || step.refusals.contains_key(&call) {
-                *step.refusals.entry(call).or_default() += 1;
-            }
-        }
         // If an earlier attempt's outcome is unknown, the step's outcome stays unknown unless this attempt was refused.
         let is_refusal = (400..429).contains(&error.code);
         error.is_unknown |= !is_refusal && step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
         step.failures += 1;
-        if is_running && state.holds_back(step) {
+        step.has_returned |= error.is_after_return();
+        if is_unfinished && state.holds_back(step) && !error.is_after_return() {
             (step.status, step.error) = (StepStatus::Pending, Some(error));
             return;
         }
-        if !is_running || error.is_final || step.policy.once || step.failures > step.policy.retries_after(&error) {
+        if !is_unfinished || error.is_final || step.policy.once || step.failures > step.policy.retries_after(&error) {
             return step.fail(state, error);
         }
         step.due = Some(state.updated.plus(backoff(step, state.updated)));

@@ -23,15 +23,14 @@ pub(super) mod concurrency;
 mod differences;
 mod ending;
 pub mod journal;
-mod lost_waits;
 pub mod messages;
 mod moves;
 pub(super) mod protection;
-mod rehearsal;
 mod replay;
 pub mod restored;
 pub(super) mod results;
 mod retry;
+pub mod review;
 mod signals;
 mod status;
 pub mod step;
@@ -40,6 +39,7 @@ pub mod turn;
 mod unawaited;
 mod versions;
 mod warnings;
+mod withheld;
 
 use super::rows::{Queued, ROWS, Record, STATE, split};
 use crate::api::Outcome;
@@ -85,16 +85,14 @@ pub fn list() -> Listing<RunsRequest, Run> {
 /// Does the part of a run's commit that needs its messages, its old rows or the time.
 pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &mut [Outcome]) -> Result<()> {
     // The timer's delay was counted from the start of the turn, so it is shortened by the time that the turn took.
-    // Before format 6, `due` may come from a wrong clock, and cannot be compared with this one.
     for timer in outcomes.iter_mut().flat_map(|outcome| &mut outcome.timers) {
-        if timer.method == messages::ALARM && tx.is_active(sdk::Format::V6) {
+        if timer.method == messages::ALARM {
             let messages::Args { due, .. } = journal::decode(timer.args.clone())?;
             timer.seconds = timer.seconds.min(tx.now().until(due).as_secs_f64());
         }
     }
     let cancels = ["cancel", "undo", children::CANCEL, children::UNDO];
-    if tx.is_active(sdk::Format::V6) && messages.iter().any(|queued| cancels.contains(&queued.message.method.as_str()))
-    {
+    if messages.iter().any(|queued| cancels.contains(&queued.message.method.as_str())) {
         concurrency::wake_all(tx)?;
     }
     results::delete_unused(tx, messages, outcomes)

@@ -2,16 +2,15 @@
 //!
 //! A *check* replays a copy of the run's history on that version, and starts nothing. The code must ask for every row
 //! that has begun, after the same result as before. A check cannot see other values, such as a changed price, so a
-//! pinned run moves only on request.
+//! run moves only on request.
 
-use super::journal::{Journal, State, Status, cut};
+use super::children;
+use super::journal::{Journal, Status, cut};
 use super::replay::{self, Replayed};
 use super::versions::{self, Move};
-use super::{children, code_changes};
 use crate::api::Loaded;
 use crate::api::runs::{CHECK_MOVE, MOVE};
 use sdk::prelude::*;
-use service_support_guest::deployments::VERSIONS_KEPT;
 
 /// A run, and the version in use.
 #[derive(Clone, Copy)]
@@ -31,6 +30,7 @@ impl<'a> Mover<'a> {
             _ => return Ok(None),
         };
         let stays = match state.pin {
+            _ if journal.is_stopped() => false,
             None => state.code == self.in_use.revision,
             Some(_) if versions::pinned(self.cx, self.in_use, state).await?.is_none() => false,
             // A run is not retried on a version that has been rolled back.
@@ -40,20 +40,14 @@ impl<'a> Mover<'a> {
         if stays {
             return Ok(None);
         }
-        let mut planned = Move::unchecked(self.cx, self.in_use);
-        if !is_retry || versions::needs_check(state, self.in_use) {
-            let replayed = self.replay(journal).await?;
-            planned = self.judge(journal, &replayed);
-            if journal.is_running() && !replayed.end.as_ref().is_some_and(|end| journal.has_cancelled(&end.step)) {
-                let failure = replayed.error().map(|error| self.about(format!("would fail the run: {error}")));
-                planned.objection = planned.objection.or(failure);
-            }
-            if let Some(why) = planned.objection.as_mut().filter(|_| state.pin.is_none() && !is_retry) {
-                why.push_str(". The run is not pinned, so it meets that version when it continues");
-            }
-        } else if code_changes::are_recorded(self.cx) && self.is_rollback(state).await? {
-            let found = journal.differences_of(&self.replay(journal).await?).unwrap_or_default();
-            planned.objection = journal.first_abandoned_work(&found).map(|what| self.about(what));
+        let replayed = self.replay(journal).await?;
+        let mut planned = self.judge(journal, &replayed);
+        if journal.is_running() && !replayed.end.as_ref().is_some_and(|end| journal.has_cancelled(&end.step)) {
+            let failure = replayed.error().map(|error| self.about(format!("would fail the run: {error}")));
+            planned.objection = planned.objection.or(failure);
+        }
+        if is_retry && !state.doubt.is_empty() {
+            planned.objection.get_or_insert_with(|| format!("{}, so a retry needs force", state.doubt));
         }
         Ok(Some(planned))
     }
@@ -64,9 +58,8 @@ impl<'a> Mover<'a> {
         if let Some(own) = versions::pinned(cx, in_use, &journal.state).await? {
             return Ok(Ok(own));
         }
-        let mut planned = Move::unchecked(cx, in_use);
-        let has_history = !journal.steps.is_empty();
-        if has_history && versions::needs_check(&journal.state, in_use) {
+        let mut planned = Move::unchecked(in_use);
+        if !journal.steps.is_empty() {
             let lost = "the run's version no longer exists";
             if !journal.state.changes.admits(&in_use.code.digest) {
                 return Ok(Err(format!("{lost}. Retry the run to continue with the version in use")));
@@ -75,48 +68,25 @@ impl<'a> Mover<'a> {
             if let Some(why) = planned.objection {
                 return Ok(Err(format!("{lost}, and {why}. Deploy code that fits its history, and retry the run")));
             }
-        } else if has_history && code_changes::are_recorded(cx) {
-            let State { version, changes, .. } = &mut journal.state;
-            if *version != in_use.class.version && changes.left_version == 0 {
-                changes.left_version = *version;
-            }
         }
         journal.move_to(&planned);
         Ok(Ok(in_use.clone()))
     }
 
-    /// Returns whether the version in use precedes the run's, or is a copy of one that does. `commons rollback` deploys
-    /// such a copy.
-    async fn is_rollback(self, state: &State) -> Result<bool> {
-        let Loaded { class, code, settings, .. } = self.in_use;
-        if class.version <= state.version {
-            return Ok(class.version < state.version);
-        }
-        for version in (1..state.version).rev().take(VERSIONS_KEPT) {
-            let earlier = versions::read(self.cx, self.in_use, version).await?;
-            if earlier.is_some_and(|earlier| earlier.code.digest == code.digest && earlier.settings.env == settings.env)
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Replays a copy of the journal from the top.
-    async fn replay(self, journal: &Journal) -> Result<Replayed> {
+    pub(super) async fn replay(self, journal: &Journal) -> Result<Replayed> {
         let mut copy = journal.clone();
         copy.state.checkpoint.clear();
-        copy.state.removed.clear();
         loop {
             let replayed = replay::run(self.cx, Some(self.in_use), self.entity, &mut copy, &mut vec![]).await?;
-            if let Some(replayed) = replayed.filter(|replayed| !copy.record_removed(replayed)) {
+            if let Some(replayed) = replayed {
                 return Ok(replayed);
             }
         }
     }
 
-    fn judge(self, journal: &Journal, replayed: &Replayed) -> Move<'a> {
-        let mut planned = Move::unchecked(self.cx, self.in_use);
+    pub(super) fn judge(self, journal: &Journal, replayed: &Replayed) -> Move<'a> {
+        let mut planned = Move::unchecked(self.in_use);
         planned.differences = journal.differences_of(replayed);
         let difference = match &planned.differences {
             Some(found) => journal.first_difference(found),
@@ -127,7 +97,7 @@ impl<'a> Mover<'a> {
         planned
     }
 
-    fn about(self, what: String) -> String {
+    pub(super) fn about(self, what: String) -> String {
         cut(format!("version {} {what}", self.in_use.class.version))
     }
 }

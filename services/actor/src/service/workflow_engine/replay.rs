@@ -37,17 +37,12 @@ pub struct Replayed {
     pub open: Vec<Wanted>,
     pub end: Option<End>,
     pub keep_seconds: Option<u32>,
-    /// Whether the function has not got all results, because it waits for a step that a deploy has added.
-    pub is_paused: bool,
     /// The failures that nothing has awaited.
     pub unawaited: Vec<String>,
     /// What else the run's owner should know.
     pub warnings: Vec<String>,
     /// The new values of [`StoredStep::draws`], by the keys of their rows.
     draws: Vec<(String, u64)>,
-    readings: Vec<(String, u64)>,
-    /// Additions to [`State::removed`]. If there are any, the replay is void.
-    removed: Vec<u32>,
     checkpoint: String,
     /// Whether nothing was replayed, because the engine does not have the request's checkpoint.
     pub lacks_checkpoint: bool,
@@ -68,9 +63,8 @@ pub struct Wanted {
     /// When a sleep ends or a wait times out, as a delay or in milliseconds since 1970.
     seconds: Option<f64>,
     until: Option<f64>,
-    is_added: bool,
+    #[serde(skip)]
     pub is_lost: bool,
-    has_handler: bool,
     checkpoint: String,
     is_protected: bool,
     /// It is left out if there are too many children for one turn.
@@ -78,32 +72,8 @@ pub struct Wanted {
 }
 
 impl Replayed {
-    /// Drops what only format 6 stores.
-    pub fn limit_to_format_5(&mut self) {
-        (self.draws, self.readings, self.checkpoint) = Default::default();
-        for wanted in &mut self.open {
-            (wanted.is_added, wanted.is_lost, wanted.is_protected, wanted.checkpoint) = Default::default();
-        }
-        if self.wants_children() || self.restarts() {
-            *self = Replayed::failed("flow.child and flow.restart need format 6: upgrade every node, then retry");
-        }
-    }
-
     pub fn wants_children(&self) -> bool {
         self.open.iter().any(|wanted| wanted.kind == Kind::Child)
-    }
-
-    /// Returns whether the function has asked for the same rows in both replays, and has ended in the same way.
-    pub fn acts_like(&self, other: &Replayed) -> bool {
-        let [own, others] = [self, other].map(|replayed| {
-            let wanted = replayed.open.iter().filter(|wanted| !wanted.is_lost);
-            wanted.map(|wanted| (wanted.kind, &wanted.name, wanted.seconds, wanted.until, &wanted.child))
-        });
-        self.end == other.end && own.eq(others)
-    }
-
-    pub fn has_only_lost_waits(&self) -> bool {
-        self.end.is_none() && self.open.iter().all(|wanted| wanted.is_lost)
     }
 
     fn restarts(&self) -> bool {
@@ -169,15 +139,12 @@ impl Journal {
     pub fn request(&self, entity: &str, step: Value) -> String {
         let ((name, id), state, ms) = (name_and_id(entity), &self.state, |time: Time| time.0 / 1_000_000);
         let entry = |step: &StoredStep| {
-            let may_have_run =
-                step.failures + step.misses > 0 || step.error.as_ref().is_some_and(|error| error.is_unknown);
+            let is_given = !step.is_withheld(state);
             json!({
-                "kind": step.kind, "name": step.name, "order": step.order, "time": step.finished.map(ms),
-                "result": step.result, "error": step.error.as_ref().filter(|_| step.has_failed()),
+                "kind": step.kind, "name": step.name, "order": if is_given { step.order } else { 0 },
+                "result": step.result, "error": step.error.as_ref().filter(|_| is_given && step.has_failed()),
                 "thrown": step.details.thrown, "status": step.status, "position": step.position, "after": step.after,
-                "has_begun": step.status != StepStatus::Pending || may_have_run, "is_added": step.is_added,
-                "draws": step.draws, "readings": step.readings, "is_pretended": step.memo.is_pretended,
-                "is_protected": step.is_protected,
+                "time": step.finished.map(ms), "draws": step.draws, "is_protected": step.is_protected,
             })
         };
         let own = step["name"].as_str().and_then(|name| self.steps.get(&key(Kind::Step, name)));
@@ -188,8 +155,8 @@ impl Journal {
         let began = state.restarted.unwrap_or(state.created);
         let request = json!({
             "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(began),
-            "history": history, "unfinished": unfinished, "checkpoint": checkpoint, "removed": state.removed,
-            "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step, "edition": state.edition,
+            "history": history, "unfinished": unfinished, "checkpoint": checkpoint,
+            "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
         });
         wire::exact::print(request.to_string())
     }
@@ -207,14 +174,11 @@ impl Journal {
         let (mut in_flight, mut has_more, restarts) = (self.in_flight(), false, replayed.restarts());
         for mut wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
             let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
-            let (checkpoint, is_lost, has_handler) = (wanted.checkpoint.clone(), wanted.is_lost, wanted.has_handler);
+            let (checkpoint, is_lost) = (wanted.checkpoint.clone(), wanted.is_lost);
             let (child, is_protected) = (wanted.child.take(), wanted.is_protected);
             let step = self.steps.entry(key(wanted.kind, &wanted.name));
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
-            // A paused replay has not got as far as the races of the older steps.
-            if step.kind == Kind::Signal && (step.is_added || !replayed.is_paused) {
-                (step.is_lost, step.has_handler) = (is_lost || restarts, is_lost && has_handler);
-            }
+            step.is_lost = step.kind == Kind::Signal && (is_lost || restarts);
             // A step that a retry has allowed stays protected.
             step.is_protected = is_protected || step.is_protected && state.is_cleaning_up();
             // If the function has returned without awaiting a step, that step still gets one attempt.
@@ -243,9 +207,7 @@ impl Journal {
     /// Records which results the function has got.
     fn record_progress(&mut self, replayed: &Replayed) {
         self.state.checkpoint = replayed.checkpoint.clone();
-        if !replayed.is_paused {
-            self.state.replayed = Some(self.state.finished);
-        }
+        self.state.replayed = Some(self.state.finished);
         for step in self.steps.values_mut() {
             step.memo.replayed = Some((step.status, step.order));
         }
@@ -254,24 +216,6 @@ impl Journal {
                 step.draws.get_or_insert(*draws);
             }
         }
-        for (key, readings) in &replayed.readings {
-            if let Some(step) = self.steps.get_mut(key) {
-                step.readings.get_or_insert(*readings);
-            }
-        }
-    }
-
-    /// Records the rows that a replay has found to be removed, and returns whether it must be repeated.
-    pub fn record_removed(&mut self, replayed: &Replayed) -> bool {
-        let orders = self.steps.values().filter(|step| step.readings.is_some()).map(|step| step.order);
-        let is_new = |order: &u32| replayed.removed.contains(order) && !self.state.removed.contains(order);
-        let new: Vec<u32> = orders.filter(is_new).collect();
-        if new.is_empty() {
-            return false;
-        }
-        self.state.removed.extend(new);
-        self.state.checkpoint.clear();
-        true
     }
 
     pub(super) fn check(&self, replayed: &Replayed) -> Result<(), String> {
@@ -305,8 +249,8 @@ impl Journal {
 
 impl Wanted {
     fn into_step(self, position: u32, now: Time) -> StoredStep {
-        let Wanted { kind, name, after, signal, any_of, seconds, until, is_added, .. } = self;
-        let step = StoredStep { kind, name, position, after, signal, any_of, is_added, ..StoredStep::default() };
+        let Wanted { kind, name, after, signal, any_of, seconds, until, .. } = self;
+        let step = StoredStep { kind, name, position, after, signal, any_of, ..StoredStep::default() };
         if matches!(kind, Kind::Step | Kind::Child) {
             return step;
         }

@@ -6,13 +6,11 @@ use super::journal::{KEPT_BY_DEFAULT, State, Status, StepError, StoredStep, deco
 use crate::api::Done;
 use crate::api::runs::*;
 use crate::service::rows::{ACTOR, ROWS, STATE};
-use sdk::Format;
 use sdk::prelude::*;
 use sdk::restore::{Effects, value_in, value_of};
 use sdk::runtime::portable::Portable;
 use std::collections::BTreeSet;
 
-/// The row is written from format 6 on.
 pub static RESTORED: Row<Restored> = Row::new("restored").large().expiring();
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -101,7 +99,7 @@ pub fn forget(tx: &mut Tx) -> Result<()> {
 
 /// Returns the error with which the step must end instead of running.
 pub async fn error_of(cx: &Cx, entity: &str, restarts: u32, step: &StoredStep) -> Result<Option<StepError>> {
-    if !step.policy.once || !cx.is_active(Format::V6) {
+    if !step.policy.once {
         return Ok(None);
     }
     let restored =

@@ -13,7 +13,7 @@ use crate::service::rows::{NESTING_MAX, Queued, ROWS, is_too_deep, keep_reply_br
 use sdk::prelude::*;
 use serde_json::{Value, json};
 
-/// The results by the ids of their attempts. They are written from format 6 on.
+/// The results by the ids of their attempts.
 pub static LARGE: Table<String, Json> = Table::new("large_results").large();
 
 const REFERENCE: &str = "result_of_attempt";

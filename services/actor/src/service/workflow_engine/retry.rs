@@ -2,6 +2,7 @@
 
 use super::journal::*;
 use super::messages::TurnContext;
+use super::review::Review;
 use crate::api::runs::*;
 use sdk::prelude::*;
 
@@ -19,6 +20,14 @@ impl Journal {
         if let Some(planned) = context.planned {
             self.upgrade(planned);
         }
+        if self.state.is_migrated() {
+            // A run that has not been compared with any version is checked before its next replay.
+            let is_checked = context.planned.is_some() || self.state.review == Review::Passed;
+            self.state.review = if is_checked { Review::Passed } else { Review::Requested };
+            if context.planned.is_some() {
+                self.state.doubt.clear();
+            }
+        }
         Ok(())
     }
 
@@ -26,7 +35,10 @@ impl Journal {
     fn reopen(&mut self, force: bool, remedies: &Remedies, is_same_code: bool, now: Time) -> Result<()> {
         let can_repeat = |step: &StoredStep| {
             let is_cancelled = step.is_cancelled(&self.state) || self.state.is_cleaning_up() && !step.is_protected;
-            step.kind.has_effects() && step.has_failed() && !is_cancelled
+            // A run that has stopped gives its code the failures that have nothing to do with that.
+            let is_for_code = self.is_stopped() && step.name != self.state.failed_step;
+            step.is_withheld(&self.state)
+                || step.kind.has_effects() && step.has_failed() && !is_cancelled && !is_for_code
         };
         // New code may resume the journal that a payment has kept from being emptied.
         let runs_afresh = |step: &StoredStep| {
@@ -50,8 +62,9 @@ impl Journal {
             match risks.into_iter().find(|(applies, _)| *applies) {
                 None => repeated.push(key.clone()),
                 Some(_) if force && (is_cause || !is_handled) => repeated.push(key.clone()),
-                // New code may deal with the failure, but the same code would only fail again.
-                Some((_, risk)) if is_cause && is_same_code => {
+                // New code may deal with the failure, but the same code would only fail again. No code gets a withheld
+                // failure.
+                Some((_, risk)) if is_cause && is_same_code || step.is_withheld(&self.state) => {
                     return Err(UNSAFE_RETRY.because(format!("the step {:?} is not repeated: {risk}", step.name)));
                 }
                 Some(_) => {}
@@ -60,7 +73,7 @@ impl Journal {
         self.decide(remedies)?;
         for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
             step.started = step.started.filter(|_| !step.is_too_old(now));
-            (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);
+            (step.status, step.order, step.finished) = (StepStatus::Pending, 0, None);
             (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
             step.child.afresh = remedies.afresh && step.kind == Kind::Child;
             let empties_journal = step.kind == Kind::Step && runs_afresh(step);

@@ -22,21 +22,15 @@ impl StoredStep {
     }
 
     /// Returns when the row is due. A wait does not time out while a signal is stored that came in time for it, because
-    /// one that has lost a race takes that signal if it is awaited again.
+    /// it takes that signal when the run is retried.
     fn due_unless_signalled(&self, signals: &[Signal]) -> Option<Time> {
         self.due.filter(|_| self.timely_signal(signals).is_none())
     }
 
-    pub(super) fn timely_signal(&self, signals: &[Signal]) -> Option<usize> {
+    fn timely_signal(&self, signals: &[Signal]) -> Option<usize> {
         let is_in_time =
             |Signal(name, _, arrived): &Signal| self.names(name) && (self.due.is_none() || *arrived < self.due);
         if self.kind == Kind::Signal { signals.iter().position(is_in_time) } else { None }
-    }
-
-    /// Returns when the run must wake for this row.
-    pub fn alarm(&self, state: &State) -> Option<Time> {
-        let deadline_of_handler = self.due.filter(|due| self.has_handler && *due > state.updated);
-        self.due_unless_signalled(&state.signals).or(deadline_of_handler)
     }
 
     fn is_due(&self, signals: &[Signal], time: Time) -> bool {
@@ -45,7 +39,7 @@ impl StoredStep {
 }
 
 impl Journal {
-    pub fn add_signal(&mut self, name: String, value: Json, now: Time, is_format_6: bool) -> Result<()> {
+    pub fn add_signal(&mut self, name: String, value: Json, now: Time) -> Result<()> {
         if self.state.status != Status::Failed {
             self.check_running()?;
         }
@@ -53,8 +47,7 @@ impl Journal {
         // wait whose timeout is put off, so there the signal needs its time of arrival.
         let lacks_alarm =
             |step: &&StoredStep| !self.is_running() || step.names(&name) && !step.is_due(&self.state.signals, now);
-        let is_late =
-            is_format_6 && self.steps.values().filter(lacks_alarm).any(|step| step.due.is_some_and(|due| due <= now));
+        let is_late = self.steps.values().filter(lacks_alarm).any(|step| step.due.is_some_and(|due| due <= now));
         // A wait returns null when it times out, so a signal without a value is delivered as `true`.
         let signal = Signal(name, if value.0.is_null() { Json(json!(true)) } else { value }, is_late.then_some(now));
         let signals = &self.state.signals;
@@ -78,8 +71,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Returns the key of the `waitFor` step that receives a signal. Later waits take precedence, because an earlier
-    /// wait that is still open is usually in a branch that has lost a race. Edition 2027 refuses a later wait.
+    /// Returns the key of the `waitFor` step that receives a signal. Of the waits that were requested
+    /// together, that is the first. Later waits take precedence over one that replaced code has left open.
     fn next_wait(&self, signal: &str) -> Option<String> {
         let is_open = |step: &StoredStep| step.takes_signal() && step.names(signal);
         let waits = self.steps.iter().filter(|(_, step)| is_open(step));
@@ -92,7 +85,7 @@ impl Journal {
         }
     }
 
-    pub(super) fn deliver(&mut self, key: &str, Signal(name, value, _): Signal) {
+    fn deliver(&mut self, key: &str, Signal(name, value, _): Signal) {
         let is_list = self.steps.get(key).is_some_and(|wait| !wait.any_of.is_empty());
         let value = if is_list { Json(json!({"signal": name, "value": value})) } else { value };
         let room = self.check_room(&value);
@@ -110,7 +103,7 @@ impl Journal {
     pub fn close_replaced_waits(&mut self, replayed: &Replayed) {
         let lists = replayed.open.iter().map(|wanted| &wanted.any_of);
         let has_list = lists.chain(self.steps.values().map(|row| &row.any_of)).any(|list| !list.is_empty());
-        if !has_list || replayed.is_paused || replayed.end.is_some() {
+        if !has_list || replayed.end.is_some() {
             return;
         }
         for row in self.steps.values_mut().filter(|row| row.takes_signal()) {
@@ -156,7 +149,7 @@ impl Journal {
 
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
     pub fn next_due(&self) -> Option<Time> {
-        let due = self.steps.values().filter_map(|step| step.alarm(&self.state));
+        let due = self.steps.values().filter_map(|step| step.due_unless_signalled(&self.state.signals));
         if self.is_running() { due.min() } else { self.state.expires }
     }
 }

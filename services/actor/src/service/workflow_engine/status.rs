@@ -14,13 +14,15 @@ impl Journal {
         let ((name, id), State { status, error, created, updated, expires, .. }) = (name_and_id(entity), &self.state);
         let run = Run::default().name(name.into()).id(id.into()).status(word(status)).error(error.clone());
         let run = run.version(self.state.version).parent(run_name(&self.state.parent.entity));
-        run.created(*created).updated(*updated).expires(*expires).failing(self.failing())
+        let reason = if self.is_stopped() { NEEDS_REVIEW } else { "" };
+        run.created(*created).updated(*updated).expires(*expires).failing(self.failing()).reason(reason.into())
     }
 
     pub fn show(self, entity: &str) -> StatusResponse {
-        let (Run { name, id, status, error, created, updated, expires, version, parent, .. }, is_running) =
+        let (Run { name, id, status, error, created, updated, expires, version, parent, reason, .. }, is_running) =
             (self.summary(entity), self.is_running());
-        let warnings = [self.warnings(), self.warnings_of_changes()].concat();
+        let warnings = self.warnings();
+        let is_unfinished = self.is_unfinished();
         let is_undo_stored = self.state.status == Status::Failed && self.state.undo == Undo::Requested;
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
         steps.sort_by_key(|step| step.position);
@@ -29,7 +31,7 @@ impl Journal {
             let is_cancelled =
                 step.is_cancelled(&self.state) || step.error.as_ref().is_some_and(StepError::is_of_cancelled_child);
             let is_abandoned =
-                !is_running && step.order == 0 && !is_active || is_cancelled && step.status == StepStatus::Failed;
+                !is_unfinished && step.order == 0 && !is_active || is_cancelled && step.status == StepStatus::Failed;
             Step {
                 name: step.name,
                 kind: word(step.kind),
@@ -64,6 +66,7 @@ impl Journal {
             parent,
             restarts,
             cancelling,
+            reason,
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, job_name, key};
 use super::journal::{KEPT_BY_DEFAULT, REPEATABLE_FOR};
-use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
+use super::messages::{Args, REPORT, Report};
 use super::replay::WOULD_REPEAT;
 use super::{cache, closed_tables, concurrency, restored, results, versions, warnings};
 use crate::api::runs::*;
@@ -18,7 +18,7 @@ use crate::service::{classes, inbox, script, spans};
 use futures::FutureExt;
 use sdk::prelude::*;
 use sdk::trace;
-use sdk::{Format, JobState, Retry};
+use sdk::{JobState, Retry};
 use serde_json::json;
 use service_support_guest::code::digest;
 use service_support_guest::effects::Effects;
@@ -162,14 +162,11 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     if report.error.is_some() || report.is_missed && req.number > 1 {
         output.details.repeatable_until = retain(cx, &journal, step, &req).await;
     }
-    // Gate: what the journal of a step reports to its row.
-    if cx.is_active(Format::V7) {
-        output.details.retries.has_paid = report.error.is_some() && output.effects.has_paid();
-        output.details.retries.warning = warnings::shortened(output.effects.warnings().join(". "));
-    }
+    output.details.retries.has_paid = report.error.is_some() && output.effects.has_paid();
+    output.details.retries.warning = warnings::shortened(output.effects.warnings().join(". "));
     // The details are not a field of `Report`, because `run_once` stores that in a binary encoding which cannot grow.
     let mut reported = json!(report);
-    if cx.is_active(Format::V6) && !is_default(&output.details) {
+    if !is_default(&output.details) {
         reported["details"] = json!(output.details);
     }
     store(cx, end.report(Json(reported))).await?;
@@ -184,20 +181,20 @@ fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
     digest(format!("{run}/{}", req.step).as_bytes())
 }
 
-/// Extends the request ids of a failed attempt for as long as its run would be kept, and for the time that the run may
-/// take to fail. Returns until when the step can be repeated.
+/// Extends the request ids of a failed attempt for a month, and for the time that the run may take to fail. A failed
+/// run renews them. Returns until when the step can be repeated.
 pub(super) async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
     let now = cx.node_context().now();
     if step.is_too_old(now) {
         return None;
     }
-    // The ids of a failed run that stays are extended again and again, whatever its `keep` is.
-    let keep_seconds = journal.state.keep_seconds.filter(|_| !journal.state.rules().outlasts_outages);
-    let kept = keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
     let context =
         Context { request_id: Invoker::Trigger.request_id(&invocation_id(journal, req)), ..Context::default() };
     let invocation = Retriable::<Steps>::new(cx, &load::label(split(&req.entity).0), &context);
-    invocation.retain(kept + Invoker::Trigger.retention()).await.then(|| now.plus(kept + REPEATABLE_FOR))
+    invocation
+        .retain(KEPT_BY_DEFAULT + Invoker::Trigger.retention())
+        .await
+        .then(|| now.plus(KEPT_BY_DEFAULT + REPEATABLE_FOR))
 }
 
 fn end_span(span: trace::Span<'_>, report: &Result<Report>, lines: &[(String, String)]) {
@@ -244,10 +241,6 @@ async fn execute(
     req: &RunStepRequest,
     output: &mut Output,
 ) -> Result<Report> {
-    if step.policy.large && !job.is_active(Format::V6) {
-        let why = "the option large needs format 6: upgrade every node, then retry the run";
-        return Ok(failed(StepError::of(wire::error::reasons::UPGRADE_PENDING, why)));
-    }
     let key = invocation_id(journal, req);
     let wanted = json!({"name": step.name, "key": &key[..32], "attempt": req.number, "once": step.policy.once});
     let request = HttpRequest::post_json(script::URL.into(), journal.request(&req.entity, wanted));
@@ -263,8 +256,6 @@ async fn execute(
     let earlier = replies::Step::default()
         .once(step.policy.once)
         .is_retry(is_retry)
-        .refusals(step.refusals.clone())
-        .edition(journal.state.edition)
         .is_afresh(step.policy.afresh)
         .empty_for(step.details.retries.empty_for)
         .is_forced(step.details.retries.is_forced);
@@ -300,7 +291,7 @@ async fn execute(
             store(&fresh(job), StoreResultRequest { entity: req.entity.clone(), id: req.id.clone(), result }).await;
         stored.map_err(|error| error.with_outcome(wire::Outcome::Unknown))?;
     }
-    let Some(mut error) = report.error else { return Ok(Report { refused: vec![], ..report }) };
+    let Some(mut error) = report.error else { return Ok(report) };
     if let Some(why) = output.effects.why_final().filter(|_| !error.is_final) {
         let message = format!("{why}. The failure: {}", error.message);
         error = StepError { is_final: true, is_unknown: true, ..StepError::of(UNSAFE_RETRY, message) };
@@ -312,13 +303,13 @@ async fn execute(
     output
         .lines
         .push(("warn".into(), format!("attempt {} of the step {:?} failed: {}", req.number, step.name, error.message)));
-    Ok(Report { refused: output.effects.refused().into_iter().take(REFUSALS_MAX).collect(), ..failed(error) })
+    Ok(failed(error))
 }
 
 fn report_of(response: &HttpResponse, may_be_large: bool) -> Report {
     let checked = script::parse(response)
         .and_then(|report: Report| results::check(&report.result, may_be_large).map(|()| report));
-    checked.unwrap_or_else(|why| failed(StepError::unstored(why)))
+    checked.unwrap_or_else(|why| failed(StepError::after_return(why)))
 }
 
 fn failed(error: StepError) -> Report {

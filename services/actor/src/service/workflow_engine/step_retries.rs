@@ -1,4 +1,4 @@
-//! What a step's row and the journal of its attempts tell each other. It is written from format 7 on.
+//! What a step's row and the journal of its attempts tell each other.
 
 use sdk::prelude::*;
 

@@ -1,17 +1,15 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
-use super::journal::{Journal, Status, StoredStep, Undo, word};
+use super::journal::{Journal, Status, Undo, word};
 use super::messages::{self, ALARM, Args, TurnContext};
 use super::moves::Mover;
-use super::rehearsal::{self, Rehearsal};
 use super::replay::{self, Replayed};
-use super::{cache, child_messages, children, code_changes, versions};
+use super::{cache, child_messages, children, review, versions};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load;
 use crate::service::script::{Output, Ran};
-use sdk::Format;
 use sdk::prelude::*;
 use serde_json::json;
 use std::time::Duration;
@@ -25,8 +23,6 @@ const AFTER_CRASH: Duration = Duration::from_secs(1);
 struct Progress {
     attempts: Vec<RunStepRequest>,
     logs: Vec<(String, String)>,
-    /// When to replay again, if the turn has left work undone.
-    again: Option<Time>,
 }
 
 /// Handles the messages of a turn. `loaded` is the workflow's class, unless it has been deleted.
@@ -34,26 +30,19 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
     let entity = &actor_id(&turn.class, &turn.key);
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let code = loaded.map_or("", |loaded| &loaded.revision);
-    let edition = loaded.map_or(0, |loaded| loaded.settings.edition);
-    // Gate: a second undo.
-    let can_undo_again = cx.is_active(Format::V7);
-    let context = TurnContext {
-        can_undo_again,
-        entity,
-        code,
-        planned: None,
-        edition,
-        now,
-        is_format_6: cx.is_active(Format::V6),
-    };
+    let context = TurnContext { entity, code, planned: None, now };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
-    if let (Some(journal), Some(in_use)) = (&mut run, loaded) {
-        journal.state.pin = versions::pin_of(&journal.state, in_use);
+    let mut progress = Progress::default();
+    // The check comes first, so that a run which stops keeps the signals of this turn.
+    let awaits_check = run.as_ref().is_some_and(Journal::awaits_check);
+    if let Some(journal) = run.as_mut().filter(|_| awaits_check) {
+        journal.state.updated = now.max(journal.state.updated);
+        review::check(cx, loaded, entity, journal, &mut progress.logs).await?;
     }
     for message in &turn.messages {
-        // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
+        // An earlier message of this turn may have ended the function or its wait, which only a replay can tell.
         let is_undecided = |journal: &Journal| {
-            journal.state.finished != old.state.finished && journal.steps.values().any(StoredStep::takes_signal)
+            journal.state.finished != old.state.finished && journal.steps.values().any(|row| row.takes_signal())
         };
         if message.method == "signal" && run.as_ref().is_some_and(is_undecided) {
             break;
@@ -72,12 +61,17 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
         }
     }
     // The turn's row writes and its timer are attached to the outcome of the last message that woke the run.
-    let wakes = |message: &Message| ![ADOPT_PIN, CHECK_MOVE].contains(&message.method.as_str());
+    let wakes = |message: &Message| message.method != CHECK_MOVE && (message.method != ADOPT_PIN || awaits_check);
     let last =
         handled.iter().zip(&turn.messages).rposition(|((_, started), message)| started.is_ok() && wakes(message));
-    let mut progress = Progress::default();
+    if awaits_check && last.is_none() {
+        // No outcome can carry the result of the check, so a later turn repeats it.
+        run = Some(old.clone());
+        progress.logs.clear();
+    }
+    let mut again = None;
     if let Some(journal) = run.as_mut().filter(|journal| journal.is_running() && last.is_some()) {
-        progress = advance(cx, loaded, entity, journal).await?;
+        again = advance(cx, loaded, entity, journal, &mut progress).await?;
         outbox.append(&mut journal.outbox);
     }
     let status = run.as_ref().map(|journal| word(journal.state.status)).unwrap_or_default();
@@ -96,7 +90,7 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
         let nothing = Journal::default();
         let new = run.as_ref().unwrap_or(&nothing);
         outcomes[last].rows = new.write_over(&mut old);
-        outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), now)];
+        outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(again).min(), now)];
     }
     let state = Json(json!(run.as_ref().map(|journal| &journal.state)));
     let changes = RunChanges {
@@ -139,14 +133,21 @@ fn alarm(due: Option<Time>, now: Time) -> Timer {
     timer.seconds(seconds).method(ALARM.into()).args(Json(json!(Args { due, ..Args::default() })))
 }
 
-/// Replays the function until it has seen every finished step.
-async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut Journal) -> Result<Progress> {
-    let mut progress = Progress::default();
-    let code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
-    if journal.state.code != code && !std::mem::take(&mut journal.state.removed).is_empty() {
-        journal.state.checkpoint.clear();
+/// Replays the function until it has seen every finished step. Returns when to replay again, if work is left undone.
+async fn advance(
+    cx: &Cx,
+    loaded: Option<&Loaded>,
+    entity: &str,
+    journal: &mut Journal,
+    progress: &mut Progress,
+) -> Result<Option<Time>> {
+    if journal.awaits_check() {
+        review::check(cx, loaded, entity, journal, &mut progress.logs).await?;
+        if journal.is_stopped() {
+            return Ok(None);
+        }
     }
-    journal.state.code = code;
+    journal.state.code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
     let mut chosen = None;
     if let Some(in_use) = loaded {
         let mover = Mover { cx, entity, in_use };
@@ -157,80 +158,73 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
                 // A retry must check the version in use again.
                 journal.state.code.clear();
                 journal.advance(Replayed::failed(why), entity, &mut progress.attempts);
-                return Ok(progress);
+                return Ok(None);
             }
         }
     }
-    let loaded = chosen.as_ref();
     if journal.state.undo == Undo::Requested {
-        let is_declared = journal.state.rules().cancellation_persists;
-        let cleanup = if is_declared { vec![] } else { find_cleanup(cx, loaded, entity, journal).await? };
-        journal.stop(cleanup);
+        journal.begin_stopping();
     }
+    let again = replay_all(cx, chosen.as_ref(), entity, journal, progress).await?;
+    if journal.state.status == Status::Failed {
+        progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));
+    }
+    Ok(again)
+}
+
+/// Does the replays of [`advance`] on the run's own version.
+async fn replay_all(
+    cx: &Cx,
+    loaded: Option<&Loaded>,
+    entity: &str,
+    journal: &mut Journal,
+    progress: &mut Progress,
+) -> Result<Option<Time>> {
     for _ in 0..REPLAYS_MAX {
-        let logged = progress.logs.len();
+        if let Some(end) = journal.withheld_failure() {
+            if journal.in_flight() == 0 {
+                journal.conclude(end);
+            }
+            return Ok(None);
+        }
         let Some(mut replayed) = replay::run(cx, loaded, entity, journal, &mut progress.logs).await? else {
-            return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
+            return Ok(Some(journal.state.updated.plus(AFTER_CRASH)));
         };
         if replayed.lacks_checkpoint && !std::mem::take(&mut journal.state.checkpoint).is_empty() {
             continue;
         }
-        if journal.record_removed(&replayed) {
-            progress.logs.truncate(logged);
-            continue;
-        }
-        if !replayed.is_paused
-            && let Some(mut signalled) = journal.with_overdue_signals(&replayed)
-        {
-            let other = replay::run(cx, loaded, entity, &mut signalled, &mut vec![]).await?;
-            if other.is_none_or(|other| !other.acts_like(&replayed)) {
-                *journal = signalled;
-                progress.logs.truncate(logged);
-                continue;
-            }
-        }
-        let is_format_6 = cx.is_active(Format::V6);
-        if !is_format_6 {
-            replayed.limit_to_format_5();
-        }
-        // Gate: waits for several signals.
-        if !cx.is_active(Format::V7) && replayed.open.iter().any(|wanted| !wanted.any_of.is_empty()) {
-            replayed = Replayed::failed("flow.waitFor: a list needs format 7: upgrade every node, then retry");
-        }
         if replayed.wants_children() && !may_start_children(cx, loaded)? {
             replayed = Replayed::failed(format!("flow.child: the workflow needs the scope {}", children::SCOPE));
         }
-        let (finished, is_paused, unawaited) =
-            (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
-        if code_changes::are_recorded(cx) {
-            progress.logs.extend(journal.record_differences(&replayed).map(|text| ("warn".into(), text)));
-        }
-        let mut warnings = std::mem::take(&mut replayed.warnings);
-        journal.close_replaced_waits(&replayed);
-        let needs_turn = if journal.state.is_cleaning_up() {
-            journal.advance_cleanup(replayed, entity, &mut progress.attempts)
-        } else if journal.state.rules().refuses_losses {
-            journal.advance_without_losses(replayed, entity, &mut progress.attempts, &mut warnings)
-        } else {
-            journal.advance(replayed, entity, &mut progress.attempts)
-        };
-        if is_format_6 && !is_paused && journal.state.status != Status::Failed {
-            progress
-                .logs
-                .extend(journal.record_warnings(unawaited, warnings).into_iter().map(|text| ("error".into(), text)));
-        }
-        if journal.state.status == Status::Failed {
-            progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));
-        }
+        let finished = journal.state.finished;
+        let needs_turn = record(journal, replayed, entity, progress);
         if needs_turn {
             break;
         }
         let has_thrown = journal.is_running() && journal.state.finished == finished && journal.throw_if_stopped();
         if !journal.is_running() || !has_thrown && !journal.use_signal() && journal.state.finished == finished {
-            return Ok(progress);
+            return Ok(None);
         }
     }
-    Ok(Progress { again: Some(journal.state.updated), ..progress })
+    Ok(Some(journal.state.updated))
+}
+
+/// Records a replay with its warnings, and returns whether the run needs another turn at once.
+fn record(journal: &mut Journal, mut replayed: Replayed, entity: &str, progress: &mut Progress) -> bool {
+    let unawaited = std::mem::take(&mut replayed.unawaited);
+    let mut warnings = std::mem::take(&mut replayed.warnings);
+    progress.logs.extend(journal.record_differences(&replayed).map(|text| ("warn".into(), text)));
+    journal.close_replaced_waits(&replayed);
+    let needs_turn = if journal.state.is_cleaning_up() {
+        journal.advance_cleanup(replayed, entity, &mut progress.attempts)
+    } else {
+        journal.advance_without_losses(replayed, entity, &mut progress.attempts, &mut warnings)
+    };
+    if journal.state.status != Status::Failed {
+        let new = journal.record_warnings(unawaited, warnings);
+        progress.logs.extend(new.into_iter().map(|text| ("error".into(), text)));
+    }
+    needs_turn
 }
 
 fn may_start_children(cx: &Cx, loaded: Option<&Loaded>) -> Result<bool> {
@@ -239,19 +233,4 @@ fn may_start_children(cx: &Cx, loaded: Option<&Loaded>) -> Result<bool> {
         Err(error) if error.code >= 500 => Err(error),
         checked => Ok(checked.is_ok()),
     }
-}
-
-/// Returns the keys of the rows at which a cancellation must not be thrown.
-async fn find_cleanup(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &Journal) -> Result<Vec<String>> {
-    let (mut undisturbed, mut thrown) = (Rehearsal::of(journal, false), Rehearsal::of(journal, true));
-    for rehearsal in [&mut undisturbed, &mut thrown] {
-        loop {
-            rehearsal.journal.state.checkpoint.clear();
-            let replayed = replay::run(cx, loaded, entity, &mut rehearsal.journal, &mut vec![]).await?;
-            if replayed.is_some_and(|replayed| !rehearsal.advance(replayed, entity)) {
-                break;
-            }
-        }
-    }
-    Ok(rehearsal::cleanup(journal, undisturbed, thrown))
 }

@@ -1,4 +1,4 @@
-//! Ends a run of edition 2027 whose function has returned or restarted while some of its steps are unfinished.
+//! Ends a run whose function has returned or restarted while some of its steps are unfinished.
 //!
 //! Those steps get no further retry. The prelude settles their promises, and a rejection that nothing handles fails the
 //! run. JavaScript counts the losers of a race as handled, so nothing needs to follow how a promise is used.

@@ -58,19 +58,15 @@ impl Journal {
             failures.extend(errors.map(|(name, message)| format!("the step {name:?} failed: {message}")));
         }
         let failures = failures.iter().map(|failure| format!("nothing has awaited this failure: {failure}"));
-        // Programs of edition 2026 can rely on a late signal leaving the status without warnings.
-        let mut logged = self.unused_signals().map(shortened);
-        let shown = logged.take_if(|_| self.state.rules().waits_stay_open);
-        let warnings = self.stopped_work().into_iter().chain(failures).chain(others).chain(shown);
+        let warnings = self.stopped_work().into_iter().chain(failures).chain(others).chain(self.unused_signals());
         let warnings = warnings.take(WARNINGS_MAX).map(shortened).collect();
         let before = std::mem::replace(&mut self.state.warnings, warnings);
-        self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().chain(logged).collect()
+        self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
     }
 
     /// Names the work that a cancellation has stopped, because only its author knows whether it was cleanup.
     fn stopped_work(&self) -> Option<String> {
-        // A second cancellation may have stopped a sleep or a wait that led to the cleanup of the first.
-        let work = self.steps.values().filter(|row| row.kind.has_effects() || self.state.was_thrown);
+        let work = self.steps.values().filter(|row| row.kind.has_effects());
         let names: Vec<_> =
             work.filter(|row| row.is_cancelled(&self.state)).map(|row| format!("{:?}", row.name)).collect();
         let advice = "If that was cleanup, such as a refund, do it by hand and give it the option cancellable: false";
@@ -99,6 +95,6 @@ impl Journal {
         let why = "all its retries must fit into six and a half days. For longer waits, use flow.sleep in a loop";
         let long = self.steps.values().filter(|step| step.policy.is_shortened()).take(WARNINGS_MAX);
         let backoffs = long.map(|step| format!("the back-off of the step {:?} is shortened, because {why}", step.name));
-        self.state.warnings.iter().cloned().chain(inside).chain(backoffs).chain(self.withheld_signal()).collect()
+        self.state.warnings.iter().cloned().chain(inside).chain(backoffs).chain(self.abandoned_rows()).collect()
     }
 }
