@@ -5,6 +5,7 @@
 use crate::mutants::{Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The most messages that are delivered locally after one command. Long work that continues by sending messages to
@@ -39,6 +40,9 @@ pub trait Env: Send + Sync + 'static {
     fn local_messages_max(&self) -> usize {
         LOCAL_MESSAGES_MAX
     }
+
+    /// Is called after each commit of a migration, so that tests can end the process there.
+    fn after_migration_commit(&self) {}
 
     /// Returns the deliberate faults that are enabled. Only simulations enable any, to prove that they detect them.
     fn mutants(&self) -> Mutants {
@@ -79,6 +83,15 @@ impl Env for SystemEnv {
 
     fn cores(&self) -> Option<usize> {
         Some(std::thread::available_parallelism().map_or(1, usize::from))
+    }
+
+    /// With `COMMONS_TEST_MIGRATION_KILL=N`, the process ends abruptly after N commits.
+    fn after_migration_commit(&self) {
+        static COMMITS: AtomicU64 = AtomicU64::new(0);
+        let limit = std::env::var("COMMONS_TEST_MIGRATION_KILL").ok().and_then(|limit| limit.parse().ok());
+        if limit == Some(COMMITS.fetch_add(1, Ordering::Relaxed) + 1) {
+            std::process::abort();
+        }
     }
 }
 

@@ -21,6 +21,11 @@ impl ActiveFormat {
         self.0.borrow().active
     }
 
+    /// Whether the stored data has been migrated to the active format.
+    pub(crate) fn is_migrated(&self) -> bool {
+        self.0.borrow().is_migrated()
+    }
+
     /// Returns the number of nodes in the same copy of the metadata.
     pub(crate) fn node_count(&self) -> usize {
         self.0.borrow().nodes.len()

@@ -48,4 +48,3 @@ pub mod system;
 mod test_service;
 pub mod trace;
 pub mod unbuilt;
-pub mod upgrade;

@@ -6,6 +6,7 @@
 use crate::call::Call;
 use crate::messaging::MessageBatch;
 use crate::shard::{ParkedId, Unpark};
+use crate::system::migration::UpgradeFinding;
 use sdk::Time;
 use sdk::runtime::portable::Portable;
 use serde::{Deserialize, Serialize};
@@ -60,6 +61,8 @@ pub(crate) enum PeerRequest {
     RecordedTime,
     /// Asks for the receiver's wall clock, because the sender's has jumped.
     ClockVote,
+    /// Runs one task of a migration. The flag says whether the task writes.
+    Migration(bool, GroupsRequest),
 }
 
 /// A publish-subscribe topic. Topics are separate for each account and bus.
@@ -162,6 +165,7 @@ pub(crate) enum GroupResult {
     Unparked(Vec<ParkedId>),
     AccountData(AccountStep),
     Audit(AuditStep),
+    Migration(MigrationPage),
 }
 
 impl GroupResult {
@@ -249,6 +253,19 @@ pub(crate) struct AuditStep {
     pub rows: Vec<(Bytes, Bytes)>,
     /// The key at which the next step begins.
     pub next: Option<Bytes>,
+}
+
+/// The result of one task of a migration. Each kind of task fills in only the fields that it needs.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct MigrationPage {
+    /// The key at which the next task begins.
+    pub next: Option<Bytes>,
+    /// The number of entities or records that the task has looked at.
+    pub visited: u64,
+    /// The number of timers that it has paused.
+    pub timers: u64,
+    pub findings: Vec<UpgradeFinding>,
+    pub account: Option<String>,
 }
 
 /// Encodes a request or response. A failure is a bug in this binary, and is reported as `not_run`.

@@ -66,6 +66,7 @@ fn main() -> ExitCode {
         sql_engine: Some(|| SqlEngine(Arc::new(UnbuiltEngine))),
         open_sqlite: None,
         data_sets: Vec::new,
+        upgrade_saved_release: None,
         commit: None,
     })
 }

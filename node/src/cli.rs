@@ -26,6 +26,7 @@ pub fn main() -> ExitCode {
         sql_engine: Some(sql::engine),
         open_sqlite: Some(sql::file::open),
         data_sets: services::data_sets,
+        upgrade_saved_release: Some(migrations::upgrade_saved_release),
         commit: Some(env!("COMMONS_COMMIT")).filter(|commit| !commit.is_empty()),
     };
     wasm::run_child().or_else(sql::run_child).unwrap_or_else(|| node_cli::main(linked))

@@ -13,11 +13,7 @@
 pub mod cli;
 #[cfg(test)]
 mod commit;
-#[deprecated(note = "renamed to `ingress`")]
-pub mod door;
 mod linked;
-#[cfg(test)]
-mod released_paths;
 pub mod start;
 
 /// Accounts, tokens, quotas, usage and the audit log: the service `account`.
@@ -28,9 +24,6 @@ pub mod accounts {
 /// The wiring of a node's engines, consensus, network and actors.
 pub mod assembly {
     pub use node_server::assembly::{Assembled, AssemblyError, NodeParts, Opened};
-
-    #[deprecated(note = "renamed to `NodeParts`")]
-    pub type Materials = NodeParts;
 }
 
 /// `commons dev`: a local cluster of child processes.
@@ -41,11 +34,6 @@ pub mod dev {
 /// The HTTP listener.
 pub mod http {
     pub use node_server::ingress::http::{Peer, parse_origin, parse_proxy, public_routes, serve, tls};
-
-    #[deprecated(note = "renamed to `public_routes`")]
-    pub mod visit {
-        pub use super::public_routes::Routes;
-    }
 }
 
 /// What the HTTP and RPC listeners share: the catalogue, authentication, admission limits and the shutdown signal.
@@ -61,18 +49,6 @@ pub mod ingress {
     pub use node_server::request::IngressRequest;
     pub use node_server::status::Status;
     pub use node_server::{VERSION, limiter, shutdown};
-}
-
-#[deprecated(note = "renamed to `telemetry`")]
-pub mod observe {
-    pub use crate::telemetry::*;
-
-    pub mod api {
-        pub use crate::telemetry::api::*;
-
-        #[deprecated(note = "renamed to `telemetry::api::SpanInfo`")]
-        pub type SpanShown = SpanInfo;
-    }
 }
 
 /// The HTTP client through which services call other servers.

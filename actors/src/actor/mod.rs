@@ -145,6 +145,7 @@ impl State {
             self.last_used = now.instant;
         }
         self.driver.set_format(self.format.get());
+        self.driver.set_migrating(!self.format.is_migrated());
         self.driver.handle_events(self.events.take(), now);
         match message {
             ActorMessage::Wake | ActorMessage::Events => {}

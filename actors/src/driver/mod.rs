@@ -99,6 +99,7 @@ pub struct ShardDriver {
     random: StdRng,
     holds: Holds,
     clock: Option<Arc<Clock>>,
+    is_migrating: bool,
 }
 
 impl ShardDriver {
@@ -106,7 +107,7 @@ impl ShardDriver {
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =
             Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
-        ShardDriver { config, shard, on_event, random, holds: Holds::default(), clock: None }
+        ShardDriver { config, shard, on_event, random, holds: Holds::default(), clock: None, is_migrating: false }
     }
 
     /// Enables deliberate faults. Only simulations use it.
@@ -136,6 +137,12 @@ impl ShardDriver {
     /// Sets the cluster's active format for all commands that run from now on. It is initially the newest.
     pub fn set_format(&mut self, format: Format) {
         self.shard.set_format(format);
+    }
+
+    /// While the cluster's data is migrated, the shard runs commands, but sends no message, fires no timer and deletes
+    /// no expired row.
+    pub(crate) fn set_migrating(&mut self, is_migrating: bool) {
+        self.is_migrating = is_migrating;
     }
 
     /// Runs the waiting work. If the shard is closed, this starts opening it instead.
@@ -194,9 +201,14 @@ impl ShardDriver {
         !self.config.inbox.is_empty() || self.shard.awaits_event()
     }
 
+    /// Returns the rows, if the shard may do the work that no caller has asked for.
+    fn rows_for_own_work(&self) -> Option<ReplicaStore> {
+        self.config.rows.get().filter(|_| !self.is_migrating)
+    }
+
     /// Sends the committed messages that have not been sent yet.
     fn send(&mut self) {
-        let Some(store) = self.config.rows.get().filter(|_| self.shard.has_unsent()) else { return };
+        let Some(store) = self.rows_for_own_work().filter(|_| self.shard.has_unsent()) else { return };
         let shard = &mut self.shard;
         let batches = match store.view(|rows| Ok(shard.take_batches(&Committed(rows)))) {
             Ok(Ok(batches)) => batches,
@@ -231,7 +243,7 @@ impl ShardDriver {
 
     /// Fires the timers that are due. [`ShardDriver::next_timer`] says when to call it again.
     pub fn fire(&mut self, now: Now) {
-        let Some(store) = self.config.rows.get().filter(|_| self.shard.has_due(now)) else { return };
+        let Some(store) = self.rows_for_own_work().filter(|_| self.shard.has_due(now)) else { return };
         if self.shard.opened_in() != self.config.group.leading() {
             // The current leader fires the timers. Anything that this shard proposed would be rejected.
             return;
@@ -278,7 +290,7 @@ impl ShardDriver {
 
     /// Returns whether a sweep was proposed.
     fn sweep(&mut self, now: Now) -> bool {
-        let Some(store) = self.config.rows.get() else { return false };
+        let Some(store) = self.rows_for_own_work() else { return false };
         let shard = &mut self.shard;
         let swept = store.view(|snapshot| {
             let rows =

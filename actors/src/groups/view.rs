@@ -61,6 +61,11 @@ impl ClusterView {
         self.meta.borrow().clone()
     }
 
+    /// The error that calls get until the cluster's data is migrated.
+    pub(crate) fn upgrade_pending(&self) -> Option<Error> {
+        self.meta.borrow().upgrade_pending()
+    }
+
     /// All registered nodes except this one.
     pub(crate) fn other_nodes(&self) -> Vec<NodeId> {
         self.meta.borrow().nodes.iter().map(|row| row.node).filter(|node| *node != self.me).collect()

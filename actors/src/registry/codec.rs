@@ -72,7 +72,7 @@ impl ServiceEntry {
             Body::Binary { bytes, .. } => Ok(bytes.0.into()),
             Body::Json(text) => {
                 let schema = Coercer::of(&(endpoint.response)());
-let json = parse(&text.0).and_then(|json| coerce(&schema, json)).map_err(ran)?;
+                let json = parse(&text.0).and_then(|json| coerce(&schema, json)).map_err(ran)?;
                 (endpoint.response_from_json)(json).map(Bytes::from).map_err(ran)
             }
         }

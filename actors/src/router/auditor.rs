@@ -5,12 +5,10 @@
 //! interrupted.
 
 use super::Router;
-use crate::call::{Call, Pending};
 use crate::clock::monotonic_now;
 use crate::rows::{Committed, engine_error};
 use crate::system::losses::store::{AuditState, HOME, first_open};
 use crate::system::losses::{self, Loss, audit};
-use crate::upgrade;
 use cluster::meta::Meta;
 use futures::future::{Either, select};
 use sdk::Error;
@@ -36,7 +34,7 @@ pub(super) fn start(router: &Router) {
             ticks.tick().await;
             let Some(router) = router.upgrade() else { return };
             let (meta, now) = (router.meta(), monotonic_now());
-            if !losses::is_possible(&meta) || upgrade::is_pending(&meta) || now < retry_at {
+            if !losses::is_possible(&meta) || !meta.is_migrated() || now < retry_at {
                 continue;
             }
             let result = match read_home(&router) {
@@ -70,10 +68,7 @@ fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Erro
 
 /// Runs an audit, and abandons it if another node becomes the leader or another group is rebuilt.
 async fn run(router: &Router, meta: &Meta, ticks: &mut Interval) -> Result<(), Error> {
-    let call = |call: Call| -> Pending {
-        let router = router.clone();
-        Box::pin(async move { router.dispatch(call, None, None).await })
-    };
+    let call = |call| router.dispatch_later(call);
     let obsolete = async {
         while router.parts.cluster.leads(HOME) && router.meta().rebuilds == meta.rebuilds {
             ticks.tick().await;

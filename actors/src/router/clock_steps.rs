@@ -7,7 +7,6 @@ use crate::clock::lag::Vote;
 use crate::clock::monotonic_now;
 use crate::groups::view::ClusterView;
 use crate::protocol::{self, PeerRequest};
-use crate::upgrade;
 use futures::future::join_all;
 use rand::Rng;
 use sdk::{Error, Time};
@@ -55,7 +54,7 @@ impl Router {
 
 /// Returns whether the record of a step may be written.
 fn can_step(cluster: &ClusterView) -> bool {
-    !upgrade::is_pending(&cluster.meta())
+    cluster.meta().is_migrated()
 }
 
 async fn run_round(cluster: &ClusterView, by_operator: bool) {

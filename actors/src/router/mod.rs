@@ -23,6 +23,7 @@ mod gather;
 mod handlers;
 mod invocations;
 mod live_query;
+mod migrator;
 mod peer_times;
 mod relay;
 #[doc(hidden)]
@@ -53,11 +54,11 @@ use crate::groups::scatter::Scatter;
 use crate::groups::view::ClusterView;
 use crate::pubsub::PubSub;
 use crate::registry::ServiceRegistry;
+use crate::system::account_data::ACCOUNT_SERVICE;
 use crate::system::backlog::{Backlog, WaitingMessage};
 use crate::system::hot::HotEntities;
 use crate::system::{self, System};
 use crate::trace::Tracer;
-use crate::upgrade;
 use admission::Admission;
 use cluster::meta::Meta;
 use entity::{EntityRouter, RunEntity};
@@ -72,6 +73,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use streams::HostedStreams;
+use wire::Kind;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
@@ -172,9 +174,9 @@ impl Router {
     /// that a handler makes takes a permit from `turns`.
     async fn dispatch(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
-        upgrade::check(&self.meta())?;
+        self.check_migrated(&call)?;
         if call.endpoint.service == system::SERVICE {
-            return boxed(|| system.dispatch(call)).await.map(Answer::Reply);
+            return boxed(|| system.dispatch(call, |call| self.dispatch_later(call))).await.map(Answer::Reply);
         }
         let unknown = || reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {}", call.endpoint.id()));
         let service = services.get(call.endpoint.service).ok_or_else(unknown)?;
@@ -195,6 +197,20 @@ impl Router {
             }
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
         }
+    }
+
+    /// Returns [`Router::dispatch`] as a future that owns its router.
+    fn dispatch_later(&self, call: Call) -> Pending {
+        let router = self.clone();
+        Box::pin(async move { router.dispatch(call, None, None).await })
+    }
+
+    /// Refuses a call until the cluster's data is migrated. No migration changes the rows of accounts, and a node needs
+    /// them meanwhile for its tokens, settings and certificates, so they can be read.
+    fn check_migrated(&self, call: &Call) -> Result<(), Error> {
+        let Some(pending) = self.parts.cluster.upgrade_pending() else { return Ok(()) };
+        let reads_accounts = call.endpoint.service == ACCOUNT_SERVICE && call.endpoint.kind == Kind::Query;
+        if reads_accounts { Ok(()) } else { Err(pending) }
     }
 
     /// Runs a call that comes from ingress.

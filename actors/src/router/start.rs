@@ -157,6 +157,7 @@ impl Router {
         if router.parts.cluster.groups().contains_key(&GroupId::META) {
             node_services.maintain_lease(&router.parts.leases, initial.nodes.len() <= 1).await;
         }
+        super::migrator::start(&router);
         super::auditor::start(&router);
         sweeper::start(&router, idle_config.sweep_interval);
         super::clock_steps::start(&router);

@@ -11,7 +11,6 @@ use crate::actor::supervisor::SupervisorMessage;
 use crate::clock::lead::{LeadLog, record_time};
 use crate::clock::monotonic_now;
 use crate::driver::{Committed, next_work};
-use crate::upgrade;
 use cluster::runtime::{Mark, mark_in};
 use rand::Rng;
 use std::collections::BTreeMap;
@@ -31,9 +30,9 @@ pub(super) fn start(router: &Router, interval: Duration) {
             interval.tick().await;
             let Some(router) = router.upgrade() else { return };
             keep_time(&router.parts, &mut lead_log);
-            if upgrade::is_pending(&router.meta()) {
-continue;
-}
+            if !router.meta().is_migrated() {
+                continue;
+            }
             for (group, cache) in &mut groups {
                 sweep_group(&router.parts, *group, cache);
                 tokio::task::yield_now().await;
@@ -52,7 +51,7 @@ fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
     }
     let lead = local.clock.lead();
     log.update(lead, monotonic_now());
-    if lead.is_some() && !upgrade::is_pending(&cluster.meta()) {
+    if lead.is_some() && cluster.meta().is_migrated() {
         let (epoch, now) = (cluster.env.random().random(), local.clock.now());
         led.into_iter().for_each(|(group, term)| record_time(&**group, term, epoch, now));
     }

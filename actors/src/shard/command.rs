@@ -17,9 +17,9 @@ use sdk::{Endpoint, Error, Time, Tx};
 use sha2::{Digest, Sha256};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use wire::Outcome;
 use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::Outcome;
 
 /// The maximum size of one command's effects. An entry that does not fit into a log batch would stop the node.
 pub const EFFECTS_BYTES_MAX: usize = 4 << 20;

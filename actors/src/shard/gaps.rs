@@ -93,14 +93,14 @@ impl Shard {
             let (from, from_group) = (&from.service, from.group.0);
             tracing::warn!(service, group, from, from_group, messages, "the effects of received messages were lost");
         }
-            self.stage(batch, vec![skip_row(RECEIVER_SKIP, self.shard_id.service, from, skip)]);
+        self.stage(batch, vec![skip_row(RECEIVER_SKIP, self.shard_id.service, from, skip)]);
     }
 
     /// Records the message numbers that the outbox has skipped. This must happen no later than in the log entry that
     /// overwrites the channel's row.
     pub(super) fn record_sender_skips(&mut self, batch: &mut Batch) {
-            let (service, skips) = (self.shard_id.service, self.outbox.take_skips());
-            self.stage(batch, skips.into_iter().map(|(to, skip)| skip_row(SENDER_SKIP, service, &to, skip)).collect());
+        let (service, skips) = (self.shard_id.service, self.outbox.take_skips());
+        self.stage(batch, skips.into_iter().map(|(to, skip)| skip_row(SENDER_SKIP, service, &to, skip)).collect());
     }
 }
 

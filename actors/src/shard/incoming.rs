@@ -2,7 +2,6 @@
 //!
 //! The channel's high-water mark advances in the same log entry as the message's effects.
 
-use crate::stored_name;
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution, RunContext};
 use super::outbox::{channel_prefix, decode, encode};
@@ -12,6 +11,7 @@ use super::saga::SagaReport;
 use super::{Now, Shard};
 use crate::messaging::{Invocation, Message, MessageKind, SagaLink, ShardAddress};
 use crate::mutants::Mutant;
+use crate::stored_name;
 use sdk::Error;
 use sdk::runtime::{Layered, Op, Rows, Run};
 use std::sync::Arc;

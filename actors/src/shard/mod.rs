@@ -17,6 +17,7 @@ mod gaps;
 mod idempotency;
 mod incoming;
 mod local;
+pub(crate) mod merged;
 mod new_entity;
 mod outbox;
 mod outgoing;
@@ -39,9 +40,7 @@ use crate::env::LOCAL_MESSAGES_MAX;
 use crate::mutants::{Mutant, Mutants};
 pub use command::EFFECTS_BYTES_MAX;
 pub(crate) use gaps::Gap;
-pub(crate) use idempotency::{
-    IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record,
-};
+pub(crate) use idempotency::{IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record};
 pub(crate) use outbox::{all_pending_channels, has_pending_messages, pending_channels};
 use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};

@@ -3,10 +3,10 @@
 //!
 //! They stay in the receiver's rows until an operator resends or drops them (P8).
 
-use crate::stored_name;
 use super::RunCommand;
 use super::outbox::{decode, encode, prefix};
 use crate::messaging::{Invocation, Message, MessageKind, ShardAddress};
+use crate::stored_name;
 use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use sdk::runtime::portable::Portable;

@@ -1,6 +1,5 @@
 //! Fires timers. A timer runs one command, whose entry also deletes the timer, so it fires once and never early.
 
-use crate::stored_name;
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution};
 use super::incoming::PANICS_MAX;
@@ -10,6 +9,7 @@ use super::{Now, Shard, SpeculativeState, Step};
 use crate::holds::{HeldAccounts, Holds};
 use crate::messaging::{Invocation, Message, MessageKind};
 use crate::mutants::Mutant;
+use crate::stored_name;
 use bytes::Bytes;
 use sdk::runtime::{self, Due, Layered, Op, Order, Rows, Run, Timer, keys, timer_removal};
 use sdk::{Error, Time};

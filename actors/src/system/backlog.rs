@@ -1,11 +1,11 @@
 //! The work that is pending in the groups that this node leads, for metrics and health checks.
 
-use crate::stored_name;
 use super::{PAGE, System};
 use crate::holds::{Hold, Holds};
 use crate::messaging::ShardAddress;
 use crate::rows::{Committed, engine_error};
 use crate::shard::{ParkedFilter, ScanLimit, all_pending_channels, find_parked, pending_channels};
+use crate::stored_name;
 use sdk::runtime::{Order, Rows, Timer, keys};
 use sdk::{Error, Service, Time};
 use std::collections::BTreeMap;

@@ -10,6 +10,7 @@
 //! | [`account_data`] | `Stored`, `Erase`, `Export`, `ExportReplies`, `ForgetReplies`, `Import`, `ImportTimers`, `ResumeTimers`, `~Retain` |
 //! | [`parked`] | `Parked`, `RetryParked`, `DropParked` |
 //! | [`losses`] | `Losses`, `AcknowledgeLosses` |
+//! | [`migration`] | `MigrateAccount`, `UpgradeReport`, `DismissUpgradeReport`, `ReviewUpgrade` |
 //! | [`tree`] | `Tree` |
 //!
 //! [`backlog`] and [`hot`] provide figures for metrics and status, and [`regroup`] moves the rows of a restore.
@@ -20,6 +21,7 @@ pub mod account_data;
 pub mod backlog;
 pub mod hot;
 pub mod losses;
+pub mod migration;
 pub mod outcome;
 pub mod parked;
 pub mod regroup;
@@ -27,7 +29,7 @@ pub mod tables;
 pub mod tree;
 mod walk;
 
-use crate::call::Call;
+use crate::call::{Call, Pending};
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
 use crate::groups::view::ClusterView;
@@ -41,6 +43,7 @@ use account_data::{
 use bytes::Bytes;
 use hot::HotEntities;
 use losses::{AcknowledgeLossesRequest, LossesRequest};
+use migration::{DismissUpgradeReportRequest, MigrateAccountRequest, ReviewUpgradeRequest, UpgradeReportRequest};
 use outcome::OutcomeRequest;
 use parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
 use sdk::retain::RetainRequest;
@@ -101,7 +104,8 @@ impl System {
         System { cluster, services, local, scatter, hot, table_permits: Semaphore::new(tables::CONCURRENT_PAGES) }
     }
 
-    pub(crate) async fn dispatch(&self, call: Call) -> Result<Bytes, Error> {
+    /// Answers a call. `call_service` calls an endpoint of a service, which may be internal.
+    pub(crate) async fn dispatch(&self, call: Call, call_service: impl FnOnce(Call) -> Pending) -> Result<Bytes, Error> {
         let reply = match call.endpoint.name {
             OutcomeRequest::ENDPOINT => outcome::outcome(self, call).await,
             JobsRequest::ENDPOINT => tables::jobs(self, call).await,
@@ -122,6 +126,10 @@ impl System {
             TreeRequest::ENDPOINT => tree::tree(self, call).await,
             LossesRequest::ENDPOINT => losses::list(self, call).await,
             AcknowledgeLossesRequest::ENDPOINT => losses::acknowledge(self, call).await,
+            MigrateAccountRequest::ENDPOINT => migration::run::migrate_account(self, call).await,
+            UpgradeReportRequest::ENDPOINT => migration::report::read(self, call).await,
+            DismissUpgradeReportRequest::ENDPOINT => migration::report::dismiss(self).await,
+            ReviewUpgradeRequest::ENDPOINT => migration::report::review(self, call, call_service).await,
             name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
         };
         reply.map(Bytes::from)

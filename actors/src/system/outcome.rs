@@ -23,7 +23,6 @@ use wire::Json;
 use wire::coerce::Coercer;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::ids::GroupId;
 
 /// How long to wait for another node to say whether it has the call in flight.
@@ -118,7 +117,7 @@ fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) 
         // Either this binary lacks the endpoint, or the reply is a secret meant only for a handler, such as a password
         // hash.
         (Ok(_), _) => (Value::Null, Value::Null),
-        (Err(error), _) => (Value::Null, serde_json::to_value(FailedAt::strip(error)).unwrap_or_default()),
+        (Err(error), _) => (Value::Null, serde_json::to_value(error.without_details()).unwrap_or_default()),
     };
     Ok(CallOutcome { service, endpoint, entity, reply: Json(reply), error: Json(error) })
 }

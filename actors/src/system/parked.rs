@@ -3,13 +3,13 @@
 //! A *parked* message is a dead letter: its receiver rejected it, and there was neither a caller to notify nor an undo
 //! command to run. These endpoints are for operators, because they cover all accounts.
 
-use crate::stored_name;
 use super::{LIMIT, PAGE_MAX, System, page_size, peer_call, shard_call};
 use crate::call::Call;
 use crate::groups::scatter::{Attempt, GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{GroupResult, GroupsRequest, ParkedPart, ParkedRow, PeerRequest};
 use crate::shard::{self, ParkedFilter, ParkedId, ScanLimit, Unpark, find_parked, read_parked};
+use crate::stored_name;
 use bytes::Bytes;
 use futures::future::try_join_all;
 use schemars::JsonSchema;

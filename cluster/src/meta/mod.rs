@@ -9,6 +9,7 @@ pub mod differences;
 pub mod eviction;
 mod key;
 mod lease;
+mod migration;
 mod planning;
 pub mod reconciler;
 pub mod recover;
@@ -24,6 +25,7 @@ mod update;
 pub use backups::{BackupHealth, Backups, LastBackup, Origin, ScheduledBackup};
 pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
+pub use migration::MigrationProgress;
 pub use update::{bootstrap, update};
 
 use crate::group::{Group, Settled};
@@ -122,6 +124,8 @@ pub struct Meta {
     pub differences: differences::Differences,
     /// The nodes that read the cluster secret from a secret source (P19).
     pub secret_sources: BTreeSet<NodeId>,
+    /// The migration of the stored data to the active format, until it has ended.
+    pub migration: Option<MigrationProgress>,
 }
 
 impl std::fmt::Debug for Meta {
@@ -164,6 +168,7 @@ impl Meta {
             voters: None,
             differences: BTreeMap::new(),
             secret_sources: BTreeSet::new(),
+            migration: None,
         }
     }
 

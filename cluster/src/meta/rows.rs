@@ -37,6 +37,8 @@ const DIFFERENCES: &str = "differences";
 const LEASES: &str = "leases";
 /// Format 7 introduced this row too.
 const SECRET_SOURCES: &str = "secret_sources";
+/// Format 8 introduced this row.
+const MIGRATION: &str = "migration";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -64,6 +66,7 @@ impl Meta {
             voters,
             differences,
             secret_sources,
+            migration,
         } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
@@ -106,6 +109,9 @@ impl Meta {
         if !secret_sources.is_empty() {
             rows.insert(SECRET_SOURCES.into(), row(secret_sources)?);
         }
+        if let Some(migration) = migration {
+            rows.insert(MIGRATION.into(), row(migration)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -129,6 +135,7 @@ impl Meta {
                 LEASES,
                 DIFFERENCES,
                 SECRET_SOURCES,
+                MIGRATION,
             ]
             .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
@@ -161,6 +168,7 @@ impl Meta {
             voters,
             differences: get(rows, DIFFERENCES)?.unwrap_or_default(),
             secret_sources: get(rows, SECRET_SOURCES)?.unwrap_or_default(),
+            migration: get(rows, MIGRATION)?,
         })
     }
 }
@@ -235,6 +243,7 @@ mod tests {
         meta.voters = Some(Voters { current: [rebuild.into].into(), uses_leases: true, next: None });
         meta.differences.insert(rebuild.into, crate::meta::differences::Difference::Minority);
         meta.secret_sources.insert(NodeId(1));
+        meta.migration = Some(crate::meta::MigrationProgress { from: Format::V7, ..Default::default() });
         meta
     }
 

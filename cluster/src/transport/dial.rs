@@ -147,6 +147,7 @@ pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, Con
     let opening = async {
         let mut link = Link::new(dial(address.to_string()).await?);
         let Me { cluster, node, incarnation, formats } = *me;
+        let formats = formats.for_peers();
         let ours = Hello { formats, cluster, node, incarnation, process: 0, class: ConnectionClass::OneShot };
         let check_hello = |theirs: &Hello| {
             check_formats(formats, theirs)?;

@@ -6,8 +6,8 @@ use super::locked;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
-use wire::Formats;
 use wire::ids::{ClusterId, Incarnation, NodeId};
+use wire::{Format, Formats};
 
 /// How many addresses and logged reasons are remembered. Without a limit, unauthenticated peers could add any number.
 const REMEMBERED: usize = 256;
@@ -22,6 +22,9 @@ pub const OTHER_FORMAT: &str = "its program is of another release";
 
 /// Returns advice on which node to upgrade.
 fn upgrade(theirs: Formats, ours: Formats) -> String {
+    if (theirs.newest < Format::V8) != (ours.newest < Format::V8) {
+        return "Stop all nodes, and only then start each with the new release: this upgrade does not roll".into();
+    }
     let (which, wanted) =
         if theirs.newest < ours.oldest { ("that node", ours.oldest) } else { ("this node", theirs.oldest) };
     format!(
@@ -187,7 +190,6 @@ impl RejectionLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wire::Format;
 
     fn all() -> Vec<Rejection> {
         let node = NodeId(3);

@@ -118,7 +118,7 @@ impl NetworkState {
 
     /// Returns the formats that this node offers to peers.
     pub fn formats(&self) -> Formats {
-        self.me.formats.since(Format(self.active.load(Relaxed)))
+        self.me.formats.for_peers().since(Format(self.active.load(Relaxed)))
     }
 
     /// Returns a watch on the secrets for a new connection. It fires only when they are replaced after this call.

@@ -95,6 +95,7 @@ impl Status for NodeStatus {
             "cluster_id": self.cluster.to_string(),
             "version": VERSION,
             "format": meta.active,
+            "migration": meta.migration,
             "node": self.node.0,
             "topology_version": meta.topology.version,
             "nodes": nodes,

@@ -33,6 +33,9 @@ use actors::system::account_data::{
     ResumeTimersRequest, StoredRequest,
 };
 use actors::system::losses::{AcknowledgeLossesRequest, LossesRequest};
+use actors::system::migration::{
+    DismissUpgradeReportRequest, MigrateAccountRequest, ReviewUpgradeRequest, UpgradeReportRequest,
+};
 use actors::system::outcome::OutcomeRequest;
 use actors::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
 use actors::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
@@ -82,7 +85,9 @@ table! { |node, call, restore_steps|
     StoredRequest, ExportRequest[first_export], ImportRequest[first_import],
     ExportRepliesRequest[first_replies], ForgetRepliesRequest, ImportTimersRequest,
     ParkedRequest, RetryParkedRequest[whole], DropParkedRequest[whole],
-    LossesRequest, AcknowledgeLossesRequest[whole]
+    LossesRequest, AcknowledgeLossesRequest[whole],
+    MigrateAccountRequest[first_migration], UpgradeReportRequest, DismissUpgradeReportRequest[whole],
+    ReviewUpgradeRequest
         => node.router.call(call).await;
     EraseRequest[whole] => crate::accounts::erasures::erase(&node.router, call).await;
     BeginBackupRequest[whole], ReadBackupRequest, EndBackupRequest, ResumeRequest[whole],
@@ -148,8 +153,13 @@ fn reply(response: impl Serialize) -> Result<Answer, Error> {
 async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error> {
     let cluster = admin::examine(&node.status, &node.router, &node.services, call);
     let archive = node.backups.archive_findings(call.deadline.into());
-    let (response, archive, certificates, restores) =
-        futures::join!(cluster, archive, node.observer.certificate_findings(), restores::problems(&*node.router, call));
+    let (response, archive, certificates, restores, upgrade) = futures::join!(
+        cluster,
+        archive,
+        node.observer.certificate_findings(),
+        restores::problems(&*node.router, call),
+        admin::upgrade::findings(&*node.router, call)
+    );
     let mut response = response?;
     response.findings.extend(restores.into_iter().map(|(what, mend)| Finding {
         severity: "warning".into(),
@@ -157,7 +167,7 @@ async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error
         mend,
     }));
     response.findings.extend(certificates.into_iter().chain(node.backups.findings()).chain(node.domains.findings()));
-    response.findings.extend(archive);
+    response.findings.extend(archive.into_iter().chain(upgrade));
     response.findings.extend(crate::replicas::findings(&node.replicas.meta()));
     response.findings.sort_by_key(|finding| finding.severity != "error");
     Ok(response)
@@ -215,6 +225,11 @@ fn first_replies(call: &Call) -> Result<Option<Value>, Error> {
 fn first_import(call: &Call) -> Result<Option<Value>, Error> {
     let ImportRequest { account, service, key, dry_run, .. } = decode(&call.body)?;
     Ok((!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service })))
+}
+
+fn first_migration(call: &Call) -> Result<Option<Value>, Error> {
+    let MigrateAccountRequest { account, from, cursor, .. } = decode(&call.body)?;
+    Ok(cursor.is_empty().then(|| json!({ "account": account, "from": from })))
 }
 
 /// The parts of a node that answer calls to the system service `_`.

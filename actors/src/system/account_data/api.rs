@@ -18,7 +18,7 @@ pub const ACCOUNT_BUSY: Reason = Reason::conflict("account_busy");
 /// An import would be mixed with existing rows.
 pub const NOT_EMPTY: Reason = Reason::conflict("not_empty");
 
-pub(super) const NAME: Bound = Bound::bytes(1, 256);
+pub(in crate::system) const NAME: Bound = Bound::bytes(1, 256);
 pub(super) const ROWS: Bound = Bound::items(0, ROWS_MAX);
 
 /// Count the rows and bytes that an account stores, by service. This reads every row of the account.

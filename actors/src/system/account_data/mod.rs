@@ -15,6 +15,7 @@ pub(crate) mod retain;
 mod write;
 
 pub use crate::shard::portable::REPLIES;
+pub(super) use api::NAME;
 pub use api::*;
 pub use paused::{ImportTimersRequest, ResumeTimersRequest, ResumeTimersResponse};
 pub use replies::{ExportRepliesRequest, ExportRepliesResponse, ForgetRepliesRequest};
@@ -37,10 +38,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
+use wire::Outcome;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::ids::GroupId;
-use wire::Outcome;
 
 /// How many groups work on a task at the same time.
 const CONCURRENCY: usize = 4;
@@ -113,7 +114,7 @@ pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error
 
 /// Decodes the request, and checks its limits even if the call bypassed ingress, because an empty account name would
 /// select all shared entities.
-fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
+pub(super) fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
     call.endpoint.check(&call.body)?;
     decode(&call.body)
 }

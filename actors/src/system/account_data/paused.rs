@@ -18,9 +18,9 @@ use sdk::{Error, Read, Tx};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
+use wire::api_types;
 use wire::endpoint::encode;
 use wire::ids::GroupId;
-use wire::api_types;
 
 crate::system_endpoints! {
     "ImportTimers": ImportTimersRequest => ImportResponse {

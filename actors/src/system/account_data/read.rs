@@ -5,7 +5,7 @@ use crate::call::Call;
 use crate::protocol::AccountStep;
 use crate::rows::of_installations;
 use crate::shard::{account_rows, is_exempt};
-use crate::system::System;
+use crate::system::{System, migration};
 use crate::system::walk::walk;
 use sdk::Error;
 use sdk::runtime::account_key::{AccountKey, KEY};
@@ -34,7 +34,8 @@ fn is_filled_by_visitors(system: &System, service: &str, table: &str) -> bool {
 /// Returns the prefixes of all keys that name the account.
 pub(super) fn prefixes(system: &System, account: &str) -> Vec<Vec<u8>> {
     let of_shards = system.services.iter().flat_map(|service| account_rows::prefixes(account, service.name()));
-    keys::stored_by(account).into_iter().chain([keys::once_of(account)]).chain(of_shards).collect()
+    let of_runtime = of_shards.chain([keys::once_of(account)]).chain(migration::rows::of_account(account));
+    keys::stored_by(account).into_iter().chain(of_runtime).collect()
 }
 
 pub(super) fn list_installations(system: &System, rows: &dyn Rows, host: &str) -> Result<AccountStep, Error> {

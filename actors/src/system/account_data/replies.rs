@@ -14,10 +14,10 @@ use sdk::runtime::{Op, Rows, keys};
 use sdk::{Error, Time};
 use std::sync::Arc;
 use std::time::Instant;
+use wire::api_types;
 use wire::endpoint::encode;
 use wire::error::reasons::BAD_FIELD;
 use wire::ids::GroupId;
-use wire::api_types;
 
 crate::system_endpoints! {
     "ExportReplies": ExportRepliesRequest => ExportRepliesResponse {

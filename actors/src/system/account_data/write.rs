@@ -8,10 +8,10 @@ use crate::shard::RunCommand;
 use crate::system::System;
 use crate::system::walk::walk;
 use bytes::Bytes;
+use sdk::Error;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::portable::{AccountData, due_key};
 use sdk::runtime::{Op, Rows, keys};
-use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -113,7 +113,7 @@ pub(super) async fn import(
             key.install(tx)?;
             // Callers may have seen version numbers that are newer than the export. Raising the history number, above
             // which such counters continue, keeps those version numbers from being used again.
-sdk::runtime::history::begin(tx);
+            sdk::runtime::history::begin(tx);
         }
         let mut taken = vec![];
         for (entity, row) in &rows {

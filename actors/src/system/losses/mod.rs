@@ -26,7 +26,6 @@ use cluster::meta::Meta;
 use sdk::Error;
 use store::{AuditState, Store};
 use wire::endpoint::{decode, encode};
-use wire::error::reasons;
 use wire::limits::Bound;
 use wire::{Reason, api_types};
 
@@ -140,9 +139,7 @@ pub(super) async fn acknowledge(system: &System, call: Call) -> Result<Vec<u8>, 
 /// Refuses an import while an audit is pending, because the audit would treat rows that are not imported yet as lost.
 pub(super) async fn check_import(system: &System, call: &Call) -> Result<(), Error> {
     let meta = system.cluster.meta();
-    if is_possible(&meta)
-        && Store::of_call(system, call).state().await?.unwrap_or_default().is_due(&meta)
-    {
+    if is_possible(&meta) && Store::of_call(system, call).state().await?.unwrap_or_default().is_due(&meta) {
         let detail = "the cluster is being audited after a loss of writes; import once `commons losses` has returned";
         return Err(AUDIT_PENDING.refuse(detail));
     }

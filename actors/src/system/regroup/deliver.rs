@@ -10,9 +10,8 @@ use crate::env::{Env, SystemEnv};
 use crate::messaging::{IncomingBatch, MessageBatch, ShardAddress};
 use crate::rows::engine_error;
 use crate::shard::{Now, Shard, Step, has_pending_messages};
-use crate::upgrade;
-use cluster::meta::Meta;
 use cluster::group::Settled;
+use cluster::meta::Meta;
 use cluster::runtime::{Mark, marks_in, put_mark};
 use rand::Rng;
 use sdk::{Error, Result};
@@ -46,7 +45,7 @@ pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], meta: &Me
             }
         }
     }
-    if !senders.is_empty() && upgrade::is_pending(meta) {
+    if !senders.is_empty() && !meta.is_migrated() {
         return Err(unsettled("messages were in flight, and they can run only after the data has been migrated"));
     }
     let now = Now { time: wire::Rfc3339(latest_ns), instant: monotonic_now() };

@@ -1,8 +1,9 @@
 //! The rule that says where each row belongs after the number of groups has changed.
 
-use crate::stored_name;
 use super::Services;
+use crate::stored_name;
 use crate::system::losses::store::HOME;
+use crate::system::migration;
 use sdk::runtime::account_key::KEY;
 use sdk::runtime::keys;
 use sdk::runtime::portable::indexed_entity;
@@ -41,7 +42,7 @@ impl Layout<'_> {
     /// Returns where a row of the old `group` goes. `docs/internals/storage.md` lists the tags of the keys.
     pub(super) fn home(&self, group: GroupId, key: &[u8]) -> Result<Home> {
         let service = || keys::service_of(key).ok_or_else(malformed);
-        match key.first().ok_or_else(malformed)? {
+        match *key.first().ok_or_else(malformed)? {
             1 => match keys::parse(key).ok_or_else(malformed)? {
                 row if row.table == KEY => Ok(Home::Successors),
                 row => self.follow(group, &row.account, &service()?, &row.entity).ok_or_else(malformed),
@@ -61,6 +62,8 @@ impl Layout<'_> {
                 self.follow(group, &account, &name, &entity).ok_or_else(malformed)
             }
             18 => Ok(Home::In(HOME)),
+            migration::rows::TAG if migration::rows::is_report(key) => Ok(Home::In(HOME)),
+            migration::rows::TAG => Ok(Home::Successors),
             tag => Err(reasons::STORAGE.refuse(format!("group {} has a row with the unknown tag {tag}", group.0))),
         }
     }

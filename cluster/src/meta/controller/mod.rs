@@ -16,7 +16,7 @@ use super::differences::{self, Difference};
 use super::planning::{active_placement, apply_plan};
 use super::report::{GroupReport, Report};
 use super::request::{AgedReport, Directives, Overview};
-use super::{DesiredState, Meta, NodeRow, desired_state};
+use super::{DesiredState, Meta, MigrationProgress, NodeRow, desired_state};
 use crate::consensus::Conf;
 use crate::exclusions::Exclusion;
 use crate::placement::leaders;
@@ -48,13 +48,16 @@ fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     }
 }
 
-/// Raises the active format to the newest one that every node supports.
+/// Raises the active format to the newest one that every node supports, and begins the migration if one is needed.
 fn raise_active_format(meta: &mut Meta) {
     let all = meta.nodes.iter().map(|row| row.formats.newest).min();
     if meta.active < Format::V5 && all >= Some(Format::V6) {
         meta.founded = Some(meta.active);
         // The earlier release did not record whether the operator saved the secret after a rotation.
         meta.backup_health.unsaved_secret = meta.rotation.as_ref().map(|rotation| rotation.to.to_string());
+    }
+    if meta.active < Format::V8 && all >= Some(Format::V8) {
+        meta.migration = Some(MigrationProgress { from: meta.active, ..MigrationProgress::default() });
     }
     meta.active = meta.active.max(all.unwrap_or_default());
 }

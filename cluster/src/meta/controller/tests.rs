@@ -96,6 +96,22 @@ fn a_format_is_activated_once_all_nodes_support_it_and_older_nodes_are_rejected(
 }
 
 #[test]
+fn the_migration_begins_once_when_the_last_node_supports_format_8() {
+    let mut meta = Meta { active: Format::V6, ..meta(2) };
+    meta.nodes[1].formats = Formats::only(Format::V6);
+    raise_active_format(&mut meta);
+    assert_eq!((meta.active, &meta.migration), (Format::V6, &None));
+    assert!(meta.upgrade_pending().unwrap().detail.contains("waits for node 2"));
+    register(&mut meta, row(2, 2)).unwrap();
+    raise_active_format(&mut meta);
+    assert_eq!(meta.migration.as_ref().map(|migration| migration.from), Some(Format::V6));
+    assert!(!meta.is_migrated());
+    meta.migration = None;
+    raise_active_format(&mut meta);
+    assert!(meta.is_migrated() && meta.upgrade_pending().is_none());
+}
+
+#[test]
 fn an_older_incarnation_is_rejected_and_the_current_one_may_register_twice() {
     let mut meta = meta(2);
     register(&mut meta, row(2, 5)).unwrap();

@@ -1,13 +1,9 @@
 //! The findings of `commons doctor` about data that was lost in a forced removal or a recovery.
 
 use super::api::Finding;
-use actors::call::{Answer, Call, Dispatch};
+use actors::call::{Call, Dispatch};
 use actors::system::losses::{Loss, LossesRequest, LossesResponse};
-use std::time::{Duration, Instant};
-use wire::endpoint::{decode, encode};
-use wire::error::reasons;
-use wire::rpc::RequestId;
-use wire::{Endpoint, Error};
+use std::time::Duration;
 
 /// How long `commons doctor` waits for the list of losses.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -16,7 +12,7 @@ const SHOWN_MAX: usize = 20;
 
 /// Returns the findings for the doctor's `call`, errors first.
 pub(super) async fn findings(router: &dyn Dispatch, call: &Call) -> Vec<Finding> {
-    match first_page(router, call).await {
+    match super::ask(router, call, &LossesRequest::default(), TIMEOUT).await {
         Ok(page) => describe(&page),
         // The upgrade has a finding of its own, and the audit starts after it.
         Err(error) if error.is(&reasons::UPGRADE_PENDING) => vec![],
@@ -24,20 +20,6 @@ pub(super) async fn findings(router: &dyn Dispatch, call: &Call) -> Vec<Finding>
             let what = format!("the list of lost transfers and messages cannot be read: {}", error.detail);
             vec![finding("warning", what, "run commons losses once every group has a leader")]
         }
-    }
-}
-
-async fn first_page(router: &dyn Dispatch, call: &Call) -> Result<LossesResponse, Error> {
-    let asked = Call {
-        endpoint: Endpoint::of::<LossesRequest>(),
-        body: encode(&LossesRequest::default())?.into(),
-        request_id: RequestId::None,
-        deadline: call.deadline.min(Instant::now() + TIMEOUT),
-        ..call.clone()
-    };
-    match router.call(asked).await? {
-        Answer::Reply(reply) => decode(&reply),
-        _ => Err(reasons::PANICKED.refuse("the reply is not a list")),
     }
 }
 

@@ -15,6 +15,7 @@ pub mod nodes;
 mod plan;
 #[cfg(test)]
 mod tests;
+pub mod upgrade;
 
 use crate::status::NodeStatus;
 use actors::call::{Answer, Call, Dispatch};
@@ -70,16 +71,26 @@ pub(crate) async fn preview(member: &Member, call: &Call, request: PlanRequest) 
 /// Returns the first page of parked messages, or `None` if it cannot be read. A group without a leader gets a finding
 /// of its own.
 async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
+    ask(router, call, &ParkedRequest::default(), PARKED_WITHIN).await.ok()
+}
+
+/// Calls an endpoint of the runtime on behalf of `call`, and waits no longer than `within`.
+async fn ask<R: wire::Request>(
+    router: &dyn Dispatch,
+    call: &Call,
+    request: &R,
+    within: Duration,
+) -> Result<R::Response, Error> {
     let asked = Call {
-        endpoint: Endpoint::of::<ParkedRequest>(),
-        body: wire::endpoint::encode(&ParkedRequest::default()).ok()?.into(),
+        endpoint: Endpoint::of::<R>(),
+        body: wire::endpoint::encode(request)?.into(),
         request_id: RequestId::None,
-        deadline: call.deadline.min(Instant::now() + PARKED_WITHIN),
+        deadline: call.deadline.min(Instant::now() + within),
         ..call.clone()
     };
-    match router.call(asked).await.ok()? {
-        Answer::Reply(reply) => wire::endpoint::decode(&reply).ok(),
-        _ => None,
+    match router.call(asked).await? {
+        Answer::Reply(reply) => wire::endpoint::decode(&reply),
+        _ => Err(wire::error::reasons::PANICKED.refuse("the reply is not a single one")),
     }
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod duplicates;
 pub(crate) mod formation;
 pub mod formats;
 pub(crate) mod join;
+pub(crate) mod old_peers;
 pub(crate) mod rediscovery;
 pub(crate) mod refused_jump;
 pub(crate) mod removed_nodes;

@@ -31,7 +31,7 @@ pub use readiness::SHUTDOWN_DELAY;
 use crate::assembly::{Assembled, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
-use crate::bootstrap::{address, discovery, duplicates, formats, rediscovery, restored_copies, token};
+use crate::bootstrap::{address, discovery, duplicates, formats, old_peers, rediscovery, restored_copies, token};
 use crate::domains::Domains;
 use crate::error::StartError;
 use crate::ingress::{IngressState, http, rpc};
@@ -198,6 +198,9 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     let has_tls = config.tls.is_some() || options.https.is_some();
     let tls = has_tls.then(|| http::tls::Tls::new(config.tls.clone(), domains.clone()));
     let tls = tls.transpose().map_err(StartError::Tls)?;
+    if let Some(address) = old_peers::find(&config.data).await {
+        return Err(StartError::OldPeer(address));
+    }
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
@@ -245,7 +248,11 @@ async fn launch(
     keyring: &Keyring,
 ) -> Result<Assembled, StartError> {
     let gossip: Arc<OnceLock<Gossip>> = Arc::default();
-    let routed = [services, &[accounts::service()]].concat();
+    let accounts = match services.iter().find_map(Service::migration) {
+        Some(migration) => accounts::service().migrated_by(migration),
+        None => accounts::service(),
+    };
+    let routed = [services, &[accounts]].concat();
     let node = opened.start(routed, gossip.clone(), on_fatal(&config.data)).await?;
     let settings = discovery::Settings {
         data: &config.data,

@@ -80,6 +80,7 @@ mod tests {
             voters: None,
             differences: Default::default(),
             secret_sources: BTreeSet::new(),
+            migration: None,
         }
     }
 
