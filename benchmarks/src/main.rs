@@ -52,7 +52,7 @@ mod timers;
 mod vectors;
 mod worker;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Parser;
 use report::{Comparison, Figure};
 use serde_json::json;

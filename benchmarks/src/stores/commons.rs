@@ -70,12 +70,12 @@ impl Commons {
         groups: Option<u16>,
         flags: &'static str,
     ) -> Result<Commons> {
-        let mut ours = Commons { flags, ..Commons::without_nodes(bench, binary, groups)? };
+        let mut ours = Commons { flags, ..Commons::without_nodes(binary, groups)? };
         ours.form(bench, nodes).await?;
         Ok(ours)
     }
 
-    pub fn without_nodes(bench: &Bench, binary: &Path, groups: Option<u16>) -> Result<Commons> {
+    pub fn without_nodes(binary: &Path, groups: Option<u16>) -> Result<Commons> {
         Ok(Commons {
             nodes: Vec::new(),
             token: String::new(),

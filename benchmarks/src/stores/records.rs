@@ -43,15 +43,15 @@ impl Records {
     /// filter by owner.
     pub async fn start(bench: &Bench, binary: &Path, is_end_user: bool) -> Result<Records> {
         let commons = Commons::start(bench, binary, 1).await?;
-        Records::fill(bench, commons, bench.args.keys.min(RECORDS_MAX), is_end_user).await
+        Records::fill(commons, bench.args.keys.min(RECORDS_MAX), is_end_user).await
     }
 
     /// Starts three nodes. The calls use an ordinary token, and go to a node with this role.
     pub async fn start_on(bench: &Bench, binary: &Path, role: Role) -> Result<Records> {
-        Records::fill(bench, trio::start(bench, binary, role, None).await?, RECORDS_IN_CLUSTER, false).await
+        Records::fill(trio::start(bench, binary, role, None).await?, RECORDS_IN_CLUSTER, false).await
     }
 
-    async fn fill(bench: &Bench, commons: Commons, records: u64, is_end_user: bool) -> Result<Records> {
+    async fn fill(commons: Commons, records: u64, is_end_user: bool) -> Result<Records> {
         let (owner, access_token) = sign_up(&commons).await?;
         let client = commons.client(&commons.account_token).await?;
         let call = async |endpoint: &str, request: Value| client.call_json("db", endpoint, &request).await;

@@ -78,8 +78,8 @@ impl Writer for Rpc {
     }
 
     async fn order(&mut self, shop: usize, item: &str) -> Result<()> {
-        let mut take = db::TableWrite::default().op(db::Op::Update).table("stock".into()).id(item.into());
-        let mut place = db::TableWrite::default().table("orders".into());
+        let mut take = db::Write::default().op(db::Op::Update).table("stock".into()).id(item.into());
+        let mut place = db::Write::default().table("orders".into());
         take.increment.0.insert("left".into(), json!(-1));
         place.record.0.insert("item".into(), item.into());
         let request = db::TransactRequest::default().database(format!("shop{shop}")).writes(vec![take, place]);

@@ -22,7 +22,7 @@ pub enum Role {
 
 /// Starts the cluster, and directs its HTTP calls to a node with this role. `round_trip` is the delay between nodes.
 pub async fn start(bench: &Bench, binary: &Path, role: Role, round_trip: Option<Duration>) -> Result<Commons> {
-    let mut commons = Commons::without_nodes(bench, binary, Some(1))?;
+    let mut commons = Commons::without_nodes(binary, Some(1))?;
     commons.round_trip = round_trip;
     commons.form(bench, NODES).await?;
     let balanced = until(async || {

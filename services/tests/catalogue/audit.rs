@@ -1,12 +1,14 @@
-//! Calls that destroy a whole collection must be recorded in the audit log, whichever version of the endpoint is
-//! called.
+//! Calls that destroy a whole collection must be recorded in the audit log.
 
-use sdk::{Endpoint, Service};
 use serde_json::json;
 
-fn audited(service: &Service) -> Vec<&Endpoint> {
-    let find = |name| service.endpoints().find(|endpoint| endpoint.name == name);
-    service.audited_endpoints().map(|name| find(name).unwrap_or_else(|| panic!("{name} is not an endpoint"))).collect()
+#[test]
+fn every_audited_name_is_an_endpoint() {
+    for service in services::all() {
+        for name in service.audited_endpoints() {
+            assert!(service.endpoints().any(|endpoint| endpoint.name == name), "{name} is not an endpoint");
+        }
+    }
 }
 
 #[test]

@@ -168,7 +168,7 @@ fn the_fields_that_properties_name_exist() {
     for endpoint in all.iter().filter(|endpoint| !endpoint.internal) {
         for property in endpoint.properties() {
             let (PublishesTo(path) | FetchesUrl(path) | FetchesLinks(path) | HoldsReleases(path) | Visibility(path)
-            | NeverEmpty(path) | NeverOmitted(path)) = property
+            | NeverEmpty(path)) = property
             else {
                 continue;
             };

@@ -30,8 +30,10 @@ impl Call {
         match self {
             Call::Get(key) => cache.call(GetRequest { key }).map(|r| json!([r.value, r.ttl])),
             Call::Set(request) => cache.call(request).map(|r| json!(r.status)),
-            Call::Delete(key) => cache.call(DeleteRequest { key }).map(|r| json!(r.status)),
-            Call::Increment(key, value) => cache.call(IncrementRequest { key, value }).map(|r| json!(r.value)),
+            Call::Delete(key) => cache.call(DeleteRequest { key, if_version: 0 }).map(|r| json!(r.status)),
+            Call::Increment(key, value) => {
+                cache.call(IncrementRequest { key, value, ..Default::default() }).map(|r| json!(r.value))
+            }
             Call::Decrement(key, value) => cache.call(DecrementRequest { key, value }).map(|r| json!(r.value)),
             Call::Touch(key, ttl) => cache.call(TouchRequest { key, ttl }).map(|r| json!(r.version > 0)),
             Call::GetDelete(key) => cache.call(GetDeleteRequest { key }).map(|r| json!([r.value, r.version > 0])),
@@ -341,7 +343,7 @@ fn the_ttl_of_an_increment_applies_only_to_a_new_counter() {
     assert_eq!([count(0), count(60)], [1, 2]);
     cache.advance(secs(60));
     assert_eq!(count(60), 3);
-    cache.call(DeleteRequest { key: "k".into() }).unwrap();
+    cache.call(DeleteRequest { key: "k".into(), if_version: 0 }).unwrap();
     assert_eq!(count(60), 1);
     for _ in 0..2 {
         cache.advance(secs(59));

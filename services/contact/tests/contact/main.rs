@@ -17,7 +17,8 @@ fn create(on: &Sandbox, request: CreateRequest) -> ContactInfo {
 }
 
 fn import(on: &Sandbox, format: Format, content: &str) -> Result<ContactInfo> {
-    let id = on.call(ImportRequest { format, content: content.into() })?.ids.remove(0);
+    let id =
+        on.call(ImportRequest { format: Some(format), content: content.into(), ..Default::default() })?.ids.remove(0);
     Ok(on.call(ReadRequest { id })?.contact)
 }
 

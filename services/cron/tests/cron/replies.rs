@@ -90,7 +90,7 @@ fn a_run_that_was_stored_in_format_3_is_retried_and_ends() {
         tx.put(&rows::JOB, &job)?;
         tx.put_at(&rows::RUNS, &1, &rows::StoredRun::default())?;
         let call = DeliverRequest { id: "a".into(), run: 1, callback: job.callback, ..Default::default() };
-        tx.start("call", call, sdk::Retry::after(&[5 * SECOND]))?.or_parked();
+        tx.start("call", call, sdk::Retry::after(&[5 * SECOND]))?;
         Ok(())
     };
     world.on.change("a", start).unwrap();

@@ -13,7 +13,7 @@ const KEPT_FOR: Duration = Duration::from_secs(86_400);
 pub static CAUSES: Table<u128, String> = Table::new("causes").expiring();
 
 pub fn remember(tx: &mut Tx, ids: &[String]) -> Result<()> {
-    let (context, until) = (trace::save(&*tx), tx.now().plus(KEPT_FOR));
+    let (context, until) = (trace::save(), tx.now().plus(KEPT_FOR));
     if context.is_empty() {
         return Ok(());
     }

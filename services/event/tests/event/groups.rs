@@ -13,8 +13,19 @@ fn of_group() -> ConsumeRequest {
     ConsumeRequest { group: group(), offset: Time(1), ..Default::default() }
 }
 
+/// What `Groups` says about a group's progress.
+#[derive(Debug, Default, PartialEq)]
+struct Group {
+    name: String,
+    consumers: i32,
+    lag: i64,
+    given: i64,
+}
+
 fn group_of(events: &Sandbox) -> Group {
-    events.call(GroupsRequest { topic: topic() }).unwrap().groups[0].clone()
+    let mut listed = events.call(GroupsRequest { topic: topic(), ..Default::default() }).unwrap();
+    let GroupState { name, consumers, lag, given, .. } = listed.groups.remove(0);
+    Group { name, consumers, lag, given }
 }
 
 #[test]
@@ -58,7 +69,7 @@ fn the_events_of_a_lost_consumer_go_to_another_consumer() {
 fn next(events: &Sandbox, member: &str, done: &[u64], held: &[u64], want: u32) -> NextResponse {
     let (topic, group, member) = (topic(), group(), member.to_string());
     let (done, held) = (done.to_vec(), held.to_vec());
-    events.call(NextRequest { topic, group, member, done, held, want, ack_wait: 0 }).unwrap()
+    events.call(NextRequest { topic, group, member, done, held, want, ..Default::default() }).unwrap()
 }
 
 /// The test's model of the group.
@@ -216,7 +227,7 @@ fn an_unacknowledged_event_becomes_a_dead_letter_after_five_attempts() {
         match n % 2 {
             0 => events.advance(Duration::from_secs(10)),
             _ => {
-                let nack = NackRequest { topic: topic(), group: group(), ids: vec![id.clone()] };
+                let nack = NackRequest { topic: topic(), group: group(), ids: vec![id.clone()], ..Default::default() };
                 assert_eq!(events.call(nack).unwrap().events, 1);
             }
         }

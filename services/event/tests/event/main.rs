@@ -43,15 +43,33 @@ fn publish(events: &Sandbox, value: &str) -> String {
 }
 
 fn publish_as(events: &Sandbox, value: &str, key: &str) -> String {
-    let request = PublishRequest { topic: topic(), message: message("v", value), key: key.into() };
+    let request =
+        PublishRequest { topic: topic(), message: message("v", value), key: key.into(), ..Default::default() };
     events.call(request).unwrap().id
 }
 
-fn value(event: &ConsumeResponse) -> String {
-    event.message.0["v"].as_str().unwrap().to_string()
+/// An event as a stream or an internal endpoint returns it.
+trait HasMessage {
+    fn content(&self) -> &wire::JsonObject;
 }
 
-fn values(events: &[ConsumeResponse]) -> String {
+impl HasMessage for ConsumeResponse {
+    fn content(&self) -> &wire::JsonObject {
+        &self.message
+    }
+}
+
+impl HasMessage for TopicEvent {
+    fn content(&self) -> &wire::JsonObject {
+        &self.message
+    }
+}
+
+fn value(event: &impl HasMessage) -> String {
+    event.content().0["v"].as_str().unwrap().to_string()
+}
+
+fn values(events: &[impl HasMessage]) -> String {
     events.iter().map(value).collect()
 }
 
@@ -115,7 +133,8 @@ fn events_are_read_in_the_order_of_publishing() {
 fn a_batch_is_published_whole_and_in_order() {
     let events = events();
     let news = |value: &str| News { message: message("v", value), key: String::new() };
-    let batch = PublishBatchRequest { topic: topic(), events: ["a", "b", "c"].map(news).to_vec() };
+    let batch =
+        PublishBatchRequest { topic: topic(), events: ["a", "b", "c"].map(news).to_vec(), ..Default::default() };
     let ids = events.call(batch).unwrap().ids;
     let read = events.call(ReadRequest { topic: topic(), ..Default::default() }).unwrap().events;
     assert!(read.iter().map(|event| &event.id).eq(&ids) && ids.len() == 3);
@@ -188,7 +207,8 @@ fn events_expire_after_a_week_and_a_consumer_sees_the_gap() {
 fn a_topic_that_is_full_loses_its_oldest_events() {
     let events = events();
     let large = "x".repeat(10 << 10);
-    let request = PublishRequest { topic: topic(), message: message("v", &large), key: String::new() };
+    let request =
+        PublishRequest { topic: topic(), message: message("v", &large), key: String::new(), ..Default::default() };
     let bytes = large.len() as i64 + 8 + EVENT_BYTES as i64;
     for _ in 0..BYTES_MAX.get() as i64 / bytes {
         events.call(request.clone()).unwrap();
@@ -219,8 +239,12 @@ fn each_refusal_names_its_reason() {
     refused(events.call(PublishRequest::default()), "event.publish", TOPIC_BLANK);
     refused(events.items(ConsumeRequest::default()), "event.consume", TOPIC_BLANK);
     refused(events.call(ReadRequest::default()), "event.read", TOPIC_BLANK);
-    let large =
-        PublishRequest { topic: topic(), message: message("v", &"x".repeat(MESSAGE_BYTES_MAX)), key: String::new() };
+    let large = PublishRequest {
+        topic: topic(),
+        message: message("v", &"x".repeat(MESSAGE_BYTES_MAX)),
+        key: String::new(),
+        ..Default::default()
+    };
     refused(events.call(large), "event.publish", MESSAGE_TOO_LARGE);
     publish(&events, "a");
     for after in ["x", "0190", &"g".repeat(32)] {

@@ -207,12 +207,18 @@ fn a_stream_sends_new_retried_and_batched_events_in_order_and_records_their_rece
     let ack_all = move |events: &Sandbox| ids(events).iter().for_each(|id| assert!(ack(events, id) <= 1));
     events.meanwhile(|events| drop(publish(events, "a")));
     events.meanwhile(move |events| {
-        assert_eq!(events.call(NackRequest { topic: topic(), group: group(), ids: ids(events) }).unwrap().events, 1);
+        assert_eq!(
+            events
+                .call(NackRequest { topic: topic(), group: group(), ids: ids(events), ..Default::default() })
+                .unwrap()
+                .events,
+            1
+        );
     });
     events.meanwhile(ack_all);
     events.meanwhile(|events| {
         let news = ["b", "c"].map(|value| News { message: message("v", value), key: String::new() });
-        events.call(PublishBatchRequest { topic: topic(), events: news.to_vec() }).unwrap();
+        events.call(PublishBatchRequest { topic: topic(), events: news.to_vec(), ..Default::default() }).unwrap();
     });
     events.meanwhile(ack_all);
     events.meanwhile(|events| drop(publish(events, "d")));
@@ -259,7 +265,13 @@ fn consumers_that_wait_for_offers_finish_every_event_in_order_for_each_key() {
                 3 => {
                     let ids = holders.pop_first().into_iter().map(|(id, _)| id).collect::<Vec<_>>();
                     if !ids.is_empty() {
-                        assert_eq!(events.call(NackRequest { topic: topic(), group: group(), ids }).unwrap().events, 1);
+                        assert_eq!(
+                            events
+                                .call(NackRequest { topic: topic(), group: group(), ids, ..Default::default() })
+                                .unwrap()
+                                .events,
+                            1
+                        );
                     }
                 }
                 4..10 => {

@@ -98,7 +98,7 @@ fn a_long_line_blocks_no_other_key_and_expires_into_dead_letters() {
     let events = subscribed();
     for _ in 0..2 {
         let line = vec![News { key: "hot".into(), ..News::default() }; 600];
-        events.call(PublishBatchRequest { topic: topic(), events: line }).unwrap();
+        events.call(PublishBatchRequest { topic: topic(), events: line, ..Default::default() }).unwrap();
     }
     let other = publish_as(&events, "v", "other");
     settle(&events, take(&events).unwrap(), true);
@@ -117,7 +117,9 @@ fn a_long_line_blocks_no_other_key_and_expires_into_dead_letters() {
 fn new_code_or_a_removal_reaches_more_waiting_events_than_one_command_handles() {
     for is_removed in [false, true] {
         let events = subscribed();
-        events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 510] }).unwrap();
+        events
+            .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 510], ..Default::default() })
+            .unwrap();
         while let Some(delivery) = take(&events) {
             settle(&events, delivery, true);
         }

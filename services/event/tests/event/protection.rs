@@ -14,7 +14,7 @@ fn write_under(events: &Sandbox, id: &str) {
     let write = std::pin::pin!(cx.call(PublishRequest {
         topic: "receipts".into(),
         message: [("n".into(), sdk::Json(1.into()))].into(),
-        key: String::new()
+        ..Default::default()
     }));
     let polled = write.poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
     assert!(matches!(polled, std::task::Poll::Ready(Ok(_))));

@@ -74,7 +74,12 @@ fn comes_after(events: &Sandbox, ms: u32, expected: &str) {
 fn a_nack_without_options_backs_off_and_the_fifth_failure_makes_a_dead_letter() {
     let events = events();
     let id = publish(&events, "a");
-    let nack = || events.call(NackRequest { topic: topic(), group: group(), ids: vec![id.clone()] }).unwrap().events;
+    let nack = || {
+        events
+            .call(NackRequest { topic: topic(), group: group(), ids: vec![id.clone()], ..Default::default() })
+            .unwrap()
+            .events
+    };
     assert_eq!(take(&events), "a1");
     for (ms, expected) in [(1000, "a2"), (2000, "a3"), (4000, "a4"), (8000, "a5")] {
         assert_eq!((nack(), nack()), (1, 0));

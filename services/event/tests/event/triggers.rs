@@ -79,7 +79,9 @@ fn a_backlog_beyond_the_size_limit_waits_for_a_rollback_or_a_replay() {
         let events = events();
         join(&events, "pay", "");
         for _ in 0..3 {
-            events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 700] }).unwrap();
+            events
+                .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 700], ..Default::default() })
+                .unwrap();
         }
         leave(&events, "pay");
         events.advance(DAY);
@@ -99,7 +101,7 @@ fn an_ordinary_group_of_the_same_name_is_separate() {
     let (events, name) = (events(), || "function:pay".to_string());
     join(&events, "pay", "");
     publish(&events, "a");
-    assert_eq!(events.call(GroupsRequest { topic: topic() }).unwrap().groups, []);
+    assert_eq!(events.call(GroupsRequest { topic: topic(), ..Default::default() }).unwrap().groups, []);
     let ordinary = ConsumeRequest { group: name(), offset: Time(1), ..Default::default() };
     assert_eq!(values(&consume(&events, ordinary).unwrap()), "a");
     events.advance(DAY * 8);
@@ -159,7 +161,7 @@ fn a_returning_consumer_starts_at_the_end_unless_it_names_its_group_or_has_a_res
         let events = events();
         join(&events, "pay", "");
         let news = vec![News { message: message("v", "a"), key: String::new() }; 600];
-        events.call(PublishBatchRequest { topic: topic(), events: news }).unwrap();
+        events.call(PublishBatchRequest { topic: topic(), events: news, ..Default::default() }).unwrap();
         leave(&events, "pay");
         publish(&events, "b");
         reservations.into_iter().for_each(|request| assert!(events.call(request).is_ok()));
@@ -193,7 +195,9 @@ fn a_consumer_that_names_the_old_group_too_late_gets_no_event_twice() {
 fn several_batches_of_resumed_events_are_abandoned_again() {
     let events = events();
     join(&events, "pay", "");
-    events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+    events
+        .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600], ..Default::default() })
+        .unwrap();
     for _ in 0..2 {
         join(&events, "pay", "pay");
         events.advance(Duration::from_secs(10));

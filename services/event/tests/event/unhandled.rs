@@ -18,7 +18,7 @@ fn unread_blocked_and_held_events_survive_their_expiry_without_a_dead_message() 
     events.advance(Duration::from_secs(10));
     assert_eq!(dead_letters(&events).iter().map(|letter| letter.expired).collect::<Vec<_>>(), [true]);
     assert!(events.call(TopicsRequest::default()).unwrap().topics.is_empty());
-    events.call(NackRequest { topic: topic(), group: group(), ids: vec![held] }).unwrap();
+    events.call(NackRequest { topic: topic(), group: group(), ids: vec![held], ..Default::default() }).unwrap();
     publish(&events, "d");
     events.advance(DAY * 8);
     events.advance(DAY * 21);
@@ -34,7 +34,9 @@ fn events_beyond_the_size_limit_are_counted_as_lost() {
     let events = events();
     configure(&events, 1, 1, 1);
     for _ in 0..3 {
-        events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 1000] }).unwrap();
+        events
+            .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 1000], ..Default::default() })
+            .unwrap();
     }
     events.advance(DAY * 8);
     let counts = || (state(&events).dead_letters, state(&events).lost, state(&events).lag);
@@ -81,7 +83,9 @@ fn groups_without_settings_share_one_size_limit_until_they_are_no_longer_read() 
         consume(&events, ConsumeRequest { group: group.into(), ..Default::default() }).unwrap();
     }
     for _ in 0..2 {
-        events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+        events
+            .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600], ..Default::default() })
+            .unwrap();
     }
     events.advance(DAY * 15);
     assert_eq!((state(&events).dead_letters, state(&events).lost), (1024, 176));
@@ -99,7 +103,9 @@ fn one_command_examines_only_a_batch_of_the_free_events() {
         Ok(vec!["trimmed".into()])
     }));
     configure(&events, 1, 1, 1);
-    events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+    events
+        .call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600], ..Default::default() })
+        .unwrap();
     events.advance(DAY * 8);
     assert_eq!([replay_all(&events), replay_all(&events)], [(500, 100), (100, 0)]);
     publish(&events, "a");

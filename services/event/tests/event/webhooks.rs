@@ -109,7 +109,7 @@ fn a_webhook_continues_after_events_that_were_blocked_by_their_key_have_expired(
     events.call(webhook()).unwrap();
     answer(&events, 500);
     let news = vec![News { message: message("v", "a"), key: "x".into() }; 1000];
-    events.call(PublishBatchRequest { topic: topic(), events: news }).unwrap();
+    events.call(PublishBatchRequest { topic: topic(), events: news, ..Default::default() }).unwrap();
     publish_as(&events, "a", "x");
     events.advance(DAY * 6);
     publish(&events, "b");

@@ -80,7 +80,7 @@ fn an_extended_deadline_still_applies_after_the_workers_other_jobs_finish() {
     let (first, second) = (ids[0].clone(), ids[1].clone());
     events.meanwhile(move |events| {
         events.call(extension(&second, 600)).unwrap();
-        events.call(NackRequest { topic: topic(), group: group(), ids: vec![first] }).unwrap();
+        events.call(NackRequest { topic: topic(), group: group(), ids: vec![first], ..Default::default() }).unwrap();
     });
     assert_eq!(received(&events, worker(0)), "aba");
     events.advance(LEASE + 60 * SECOND);

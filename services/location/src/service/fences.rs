@@ -58,7 +58,8 @@ pub fn cross(tx: &mut Tx, to: &Point) -> Result<()> {
         let said =
             [("type", json!(kind)), ("id", json!(tx.key())), ("fence", json!(fence.name)), ("location", json!(to))];
         let message = said.map(|(name, value)| (name.to_string(), Json(value))).into();
-        tx.send(PublishRequest { topic: fence.topic.clone(), message, key: tx.key().into() })?.or_parked();
+        tx.send(PublishRequest { topic: fence.topic.clone(), message, key: tx.key().into(), ..Default::default() })?
+            .or_parked();
     }
     if crossed { tx.put(&FENCES, &fences) } else { Ok(()) }
 }

@@ -92,7 +92,7 @@ fn an_index_without_a_rule_gives_end_users_the_same_error_as_a_missing_index() {
     assert_eq!(search().unwrap_err(), missing);
     set_rule(&sandbox, "true").unwrap();
     sandbox.call(DeleteIndexRequest { index: "i".into() }).unwrap();
-    sandbox.call(CreateIndexRequest { index: "i".into(), fields: vec![] }).unwrap();
+    sandbox.call(CreateIndexRequest { index: "i".into(), ..Default::default() }).unwrap();
     assert_eq!(search().unwrap_err(), missing);
 
     let service = service();

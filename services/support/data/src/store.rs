@@ -4,11 +4,10 @@
 //! Each data set is one entity. An upload writes blocks under a new version, and one command then switches to it, so
 //! readers see the old data or the new and never a mixture.
 
-use sdk::Format;
 use sdk::prelude::*;
 use wire::limits::Bound;
 
-endpoints! { account since(Format::V4):
+endpoints! { account:
     shared Command BeginData(BeginDataRequest) -> BeginDataResponse, key name;
     shared Command PutData(PutDataRequest) -> PutDataResponse, key name;
     shared Command CommitData(CommitDataRequest) -> DataInfo, key name;

@@ -1,6 +1,6 @@
 //! The API types for mail whose text is stored in the account.
 
-use super::{ANY_EMAIL, EMAIL, SHORT, URL, given};
+use super::{SHORT, URL, given};
 use wire::limits::Bound;
 
 const KIND: Bound = given(64, "missing kind");

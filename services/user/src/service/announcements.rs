@@ -27,7 +27,7 @@ fn publish(tx: &mut Tx, topic: String, event: &str, id: &str) -> Result<Done> {
     if !topic.is_empty() {
         let fields = [("event", event), ("id", id)];
         let message = JsonObject(fields.into_iter().map(|(name, text)| (name.into(), text.into())).collect());
-        tx.send(PublishRequest { topic, message, key: id.into() })?.or_parked();
+        tx.send(PublishRequest { topic, message, key: id.into(), ..Default::default() })?.or_parked();
     }
     Ok(Done {})
 }

@@ -7,7 +7,7 @@
 use super::keys::{is_word, normalize};
 use crate::api::{BAD_EMAIL, MISSING_FIELD};
 use idna::AsciiDenyList;
-use sdk::{Error, Read, Result};
+use sdk::{Error, Result};
 
 /// The prefix of the entity keys of addresses.
 pub const KEY_PREFIX: &str = "email:";

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::Outcome;
 use wire::error::reasons::{ID_REUSED, NOT_RUN};
-use wire::failed_at::FailedAt;
 
 const TIME_MAX: Duration = Duration::from_secs(30);
 const DEPLOYMENT_WAIT_MS: u32 = 2000;
@@ -91,8 +90,9 @@ async fn call(cx: &Cx, service: &str, endpoint: &str, attempt: &str, request: Va
         request_id: format!("{FOR_VISITOR}{id}"),
         // The rest of the time is for creating the user.
         time: cx.time_left().map_or(TIME_MAX, |left| TIME_MAX.min(left * 3 / 4)),
+        release: None,
     };
-    let reply = gateway.0.call(call).await.map_err(FailedAt::strip)?;
+    let reply = gateway.0.call(call).await.map_err(wire::Error::without_details)?;
     serde_json::from_str(&reply).map_err(|why| SIGN_UP_CHECK_FAILED.because(format!("its reply is not JSON: {why}")))
 }
 

@@ -46,7 +46,7 @@ fn the_random_values_in_the_examples_are_current() {
         }
         let request = changes.iter().fold(example.request.to_string(), |text, (old, new)| text.replace(old, new));
         let request: Value = serde_json::from_str(&request).unwrap();
-        let endpoint = example.endpoint.trim_end_matches("V2");
+        let endpoint = example.endpoint;
         calls.push((endpoint, request.clone()));
         let reply = on.call_json(endpoint, request);
         last_reply = reply.unwrap_or_else(|error| panic!("{}: {error}, after {changes:#?}", example.title));

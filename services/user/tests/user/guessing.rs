@@ -93,7 +93,7 @@ fn only_the_servers_of_an_account_without_options_may_set_a_common_password() {
     };
     by_server("bob").into_iter().for_each(Result::unwrap);
     enable(&on, SignInOptions::default());
-    by_server("eve").into_iter().for_each(|result| refused(result, WEAK_PASSWORD));
+    by_server("eve").into_iter().for_each(|result| drop(refused(result, WEAK_PASSWORD)));
 }
 
 #[test]
