@@ -1,21 +1,23 @@
-//! The upgrade drill: `drill --from PROGRAM [--seed S] [--services]`. It upgrades three nodes under load, one at a
-//! time, from an earlier binary to this one.
+//! The upgrade drill: `drill --from PROGRAM [--seed S] [--services]`. It upgrades three nodes under load, from an
+//! earlier binary to this one.
 //!
-//! Callers must not notice. No call of the Rust client and no HTTP call to a running node may fail, no acknowledged
-//! write may be lost or repeated, and every key must be linearizable. Afterwards the cluster must use the newest
-//! format, both between nodes and in every data directory. The drill also checks the downgrade: the earlier binary must
-//! start on a directory whose format it knows, and must otherwise refuse with an error that names the format.
+//! No acknowledged write may be lost or repeated, and every key must be linearizable. Afterwards the cluster must use
+//! the newest format, both between nodes and in every data directory. The drill also checks the downgrade: the earlier
+//! binary must start on a directory whose format it knows, and must otherwise refuse with an error that names the
+//! format.
 //!
-//! The load includes actors, workflows and retried functions. The callers of actors repeat a call after a temporary
-//! error.
+//! An upgrade from before format 8 stops all nodes, and callers retry across the outage. Any other upgrade replaces one
+//! node at a time, and callers must not notice: no call of the Rust client and no HTTP call to a running node may fail.
 //!
-//! From a format before 8, all nodes stop together. Calls may then fail, so only the load on wallets and keys runs.
+//! The load includes actors, workflows and retried functions, so the earlier binary must be of release 0.1.2 or later.
+//! The callers of actors repeat a call after a temporary error.
 
 mod code;
 mod orders;
 
 use anyhow::{Context, Result, bail, ensure};
 use code::CodeLoad;
+use futures::future::join_all;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use serde_json::Value;
@@ -78,12 +80,11 @@ fn parse(args: &[String]) -> Result<Options> {
     Ok(Options { from: from.context("--from PROGRAM is required: the binary to upgrade from")?, seed, limits_services })
 }
 
-/// Returns a node's value of `--services`. The node that is upgraded second runs none, so it first forwards calls from
-/// the earlier binary to this one, and then the other way round.
-fn services_of(number: usize, is_rolling: bool) -> &'static str {
+/// Returns a node's value of `--services`. The second node runs none, so in a rolling upgrade it first forwards calls
+/// from the earlier binary to this one, and then the other way round.
+fn services_of(number: usize) -> &'static str {
     match number {
         1 => "none",
-        _ if !is_rolling => "cache,wallet",
         _ => "cache,wallet,db,function,actor,workflow",
     }
 }
@@ -106,7 +107,7 @@ async fn run(Options { from, seed, limits_services }: Options) -> Result<()> {
     let is_rolling = earlier.1 >= FIRST_ROLLING_FORMAT;
     let configure = |number, setup: Setup| {
         let setup = setup.program(Some(from.clone()));
-        Ok(if limits_services { setup.arg("--services").arg(services_of(number, is_rolling)) } else { setup })
+        Ok(if limits_services { setup.arg("--services").arg(services_of(number)) } else { setup })
     };
     let mut cluster = Cluster::start_with(SIZE, None, configure).await?;
     cluster.settled(TIMEOUT).await?;
@@ -115,8 +116,8 @@ async fn run(Options { from, seed, limits_services }: Options) -> Result<()> {
     if is_rolling {
         upgrade_in_turn(&mut cluster, &mut workload).await?;
     } else {
-        workload.progress().await?;
-        upgrade_together(&mut cluster).await?;
+        check_refusal_to_roll(&mut cluster, &mut workload, &from).await?;
+        upgrade_together(&mut cluster, &mut workload).await?;
     }
     wait_for_format(&cluster, now.1).await?;
     workload.progress().await?;
@@ -142,7 +143,26 @@ async fn upgrade_in_turn(cluster: &mut Cluster, workload: &mut Workload) -> Resu
     Ok(())
 }
 
-async fn upgrade_together(cluster: &mut Cluster) -> Result<()> {
+/// Checks that this binary does not start beside running nodes of the earlier one, and that the operator can go back.
+async fn check_refusal_to_roll(cluster: &mut Cluster, workload: &mut Workload, from: &Path) -> Result<()> {
+    workload.progress().await?;
+    let _down = workload.live_nodes.take_down(0).await;
+    stop(cluster, 0).await?;
+    let node = &mut cluster.nodes[0];
+    node.setup.set_program(None);
+    node.spawn()?;
+    let exit = node.ended(TIMEOUT).await?;
+    let is_refused = exit.code() == Some(1) && exit.stderr.to_lowercase().contains("stop all nodes");
+    ensure!(is_refused, "this binary did not refuse as expected: {}: {}", exit.status, exit.stderr);
+    node.setup.set_program(Some(from.into()));
+    node.restart().await?;
+    println!("this binary refuses to start beside the earlier one and says why");
+    cluster.settled(TIMEOUT).await
+}
+
+async fn upgrade_together(cluster: &mut Cluster, workload: &mut Workload) -> Result<()> {
+    workload.progress().await?;
+    let _down = join_all((0..SIZE.nodes).map(|number| workload.live_nodes.take_down(number))).await;
     let began = Instant::now();
     for number in 0..SIZE.nodes {
         stop(cluster, number).await?;
@@ -207,13 +227,13 @@ async fn check_downgrade(cluster: &mut Cluster, from: &Path, refused: bool) -> R
 struct Workload {
     live_nodes: LiveNodes,
     stop: Arc<AtomicBool>,
-    /// The calls that must never fail. Like `code`, they run only during a rolling upgrade.
+    /// The calls that must never fail. They run only during a rolling upgrade.
     steady: Option<SteadyLoad>,
     wallet_clients: tokio::task::JoinSet<Result<Vec<load::Record>>>,
     keys: tokio::task::JoinSet<Result<Vec<history::Event>>>,
     listeners: Vec<Listeners>,
     recorder: Recorder,
-    code: Option<CodeLoad>,
+    code: CodeLoad,
 }
 
 impl Workload {
@@ -227,7 +247,7 @@ impl Workload {
             counting.push(cluster.client(number).await?);
         }
         check::create(&listeners[0]).await?;
-        let code = if is_rolling { Some(CodeLoad::start(cluster, &live_nodes, seed).await?) } else { None };
+        let code = CodeLoad::start(cluster, &live_nodes, seed).await?;
         let until = Until::Stopped(stop.clone());
         let wallet_clients = load::start("drill", &listeners, &mut random, &until);
         let keys = Keys::new("drill", recorder.clone()).start(&listeners, &mut random, &until);
@@ -238,8 +258,7 @@ impl Workload {
     /// Lets the load run on the nodes as they are now.
     async fn progress(&mut self) -> Result<()> {
         wait::pass(STEADY_PERIOD).await;
-        let Some(code) = &mut self.code else { return Ok(()) };
-        code.progress().await
+        self.code.progress().await
     }
 
     async fn end(self, cluster: &Cluster) -> Result<String> {
@@ -248,9 +267,7 @@ impl Workload {
             let stats = steady.end().await.context("a call failed")?;
             steady::check(&stats, &cluster.http(1)).await?;
         }
-        if let Some(code) = self.code {
-            code.end().await?;
-        }
+        self.code.end().await?;
         let records = load::collect(self.wallet_clients).await?;
         let mut before = Default::default();
         check::era(&self.listeners[0], &records, &mut before).await?;

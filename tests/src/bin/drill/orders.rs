@@ -5,7 +5,7 @@
 //! they are approved, so the two halves of an order meet different releases and formats.
 
 use crate::TIMEOUT;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use rand::Rng;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
@@ -138,16 +138,15 @@ impl Shop {
         self.send(endpoint, &[], &body).await?.done().with_context(|| format!("{endpoint} {body}"))
     }
 
-    /// Calls the running nodes in turn. A call is repeated only if its node is still compiling the script engine.
+    /// Calls the running nodes in turn, and waits while there is none. A call is repeated only if its node is still
+    /// compiling the script engine.
     async fn send(&self, endpoint: &str, headers: &[(&str, &str)], body: &Value) -> Result<Reply> {
         let (path, body) = (format!("/v1/{endpoint}"), body.to_string());
         let attempt = || async {
-            let Some((_, node, _held)) = self.nodes.any(self.calls.fetch_add(1, Relaxed)) else {
-                bail!("no node is up")
-            };
+            let Some((_, node, _held)) = self.nodes.any(self.calls.fetch_add(1, Relaxed)) else { return Ok(None) };
             let reply = node.send("POST", &path, headers, body.as_bytes()).await?;
             Ok((reply.code != 503 || reply.json()?["reason"] != "compiling").then_some(reply))
         };
-        wait::until("a node that has compiled the script engine", TIMEOUT, attempt).await
+        wait::until("a running node that has compiled the script engine", TIMEOUT, attempt).await
     }
 }
