@@ -1,8 +1,8 @@
 //! Gives each database of edition 2026 the schema that says what its old one meant. No record changes.
 //!
-//! Under that edition a JSON Schema only validated writes. In format 8 it also closes tables, and decides how values are
-//! compared. [`keywords`] removes what would take on such a meaning. Types such as `integer` must stay, so [`rules`]
-//! closes each rule whose comparisons they would change.
+//! Under that edition a JSON Schema only validated writes. In format 8 it also closes tables, and decides how values
+//! are compared. [`keywords`] removes what would take on such a meaning. Types such as `integer` must stay, so
+//! [`rules`] closes each rule whose comparisons they would change.
 
 mod indexes;
 mod keywords;

@@ -32,7 +32,13 @@ impl Sandbox {
         found.map(|at| (at.account, at.entity)).collect()
     }
 
-    fn run_on<T>(&self, space: &str, entity: &str, command: fn(&mut Tx) -> Result<T>) -> Result<T> {
+    /// Runs `command` on an entity and commits its changes, for tests that need rows which no endpoint writes.
+    #[doc(hidden)]
+    pub fn change<T>(&self, entity: &str, command: impl FnOnce(&mut Tx) -> Result<T>) -> Result<T> {
+        self.run_on(&self.account, entity, command)
+    }
+
+    fn run_on<T>(&self, space: &str, entity: &str, command: impl FnOnce(&mut Tx) -> Result<T>) -> Result<T> {
         let mut guard = self.lock();
         let inner = &mut *guard;
         let seed = inner.seed();

@@ -1,7 +1,7 @@
 //! Keeps the conditions of partial indexes valid.
 //!
-//! Edition 2026 took any constant in such a condition. Format 8 refuses one that does not fit the type of its field. The
-//! schema could then not be changed or, if the field is a time, not be loaded. A function overrides the type, and
+//! Edition 2026 took any constant in such a condition. Format 8 refuses one that does not fit the type of its field.
+//! The schema could then not be changed or, if the field is a time, not be loaded. A function overrides the type, and
 //! `lower()` changes no number and no boolean.
 
 use serde_json::{Map, Value};

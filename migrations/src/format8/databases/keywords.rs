@@ -1,7 +1,7 @@
 //! Rewrites the keywords of a table's JSON Schema that meant less under edition 2026.
 //!
-//! A subschema is named by its JSON pointer. Its *parts* are itself and the subschemas that describe the same value, such
-//! as those in `allOf` or behind `$ref`.
+//! A subschema is named by its JSON pointer. Its *parts* are itself and the subschemas that describe the same value,
+//! such as those in `allOf` or behind `$ref`.
 
 use serde_json::{Map, Value, json};
 use service_support_query::field_types;
@@ -74,7 +74,7 @@ fn was_annotation(keyword: &str, value: &Value) -> bool {
 fn implicitly_open(root: &Value, all: &BTreeSet<String>) -> Vec<String> {
     let has = |pointer: &str, keyword: &str| root.pointer(pointer).is_some_and(|schema| schema.get(keyword).is_some());
     let is_silent = |pointer: &str| !FOR_UNDECLARED.iter().any(|keyword| has(pointer, keyword));
-    // `additionalProperties` counts every field as evaluated, so it would turn off an `unevaluatedProperties` around it.
+    // `additionalProperties` counts every field as evaluated, so it would turn off an outer `unevaluatedProperties`.
     let limiting = all.iter().filter(|pointer| has(pointer, "unevaluatedProperties"));
     let limited: BTreeSet<String> = limiting.flat_map(|pointer| parts(root, pointer)).collect();
     let has_open_part =

@@ -10,7 +10,7 @@ use service_db::internals::query::lookup::Lookup;
 use service_db::internals::record::field;
 use std::collections::BTreeSet;
 
-/// A closed rule, and the end of a closed lookup. `commons push` knows this spelling, and needs `--force` to replace it.
+/// A closed rule, and the end of a closed lookup. `commons push` replaces this spelling only with `--force`.
 pub(super) const CLOSED: &str = "(false)";
 /// The entries of `fields` that are no rules.
 const SETTERS: [&str; 5] = ["fixed", "server", "creator", "created_at", "updated_at"];

@@ -145,7 +145,8 @@ fn a_type_is_found_behind_references_and_in_lists() {
     ];
     for (rule, is_closed) in cases {
         let references = json!({"team": "teams", "parent": "t"});
-        let table = json!({"schema": {"properties": {"seats": {"items": level}}}, "references": references, "rules": {"read": rule}});
+        let schema = json!({"properties": {"seats": {"items": level}}});
+        let table = json!({"schema": schema, "references": references, "rules": {"read": rule}});
         let teams = json!({"schema": level, "fields": {"at": "updated_at"}});
         let mut tables = Map::from_iter([("t".to_string(), table), ("Teams".to_string(), teams)]);
         translate(&mut Map::new(), &mut tables);

@@ -260,7 +260,8 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
         model.clients[at] = Client { user, query, may_know, ..Default::default() };
     }
     let Client { user, query, last, .. } = &model.clients[at];
-    let request = json!({"table": RULED, "query": QUERIES[*query].0, "params": params(QUERIES[*query].0), "existing": true,
+    let text = QUERIES[*query].0;
+    let request = json!({"table": RULED, "query": text, "params": params(text), "existing": true,
         "after": last.version, "table_id": last.table_id});
     let user = end_user(user);
     let changes = if model.rules[0].0.is_empty() { 0 } else { changes };

@@ -15,8 +15,8 @@ fn id_of(s: &Sandbox, table: &str) -> String {
 
 /// Gives the only table the rows that format 5 stored, in which its head does not know its name.
 fn unlabel(s: &Sandbox, table: &str) {
-    stored::edit(s, &id_of(s, table), |tx| tx.delete(&losses::NAME));
-    stored::edit(s, DIRECTORY, |tx| tx.delete(&directory::LABELLED));
+    s.change(&id_of(s, table), |tx| tx.delete(&losses::NAME)).unwrap();
+    s.change(DIRECTORY, |tx| tx.delete(&directory::LABELLED)).unwrap();
 }
 
 /// Returns each table's name with the ids of its records.

@@ -31,7 +31,7 @@ use service_support_query::by_json::{ByJson, nested};
 /// Returns the service, with limits that a few rows reach.
 fn service() -> sdk::Service {
     service_support_common::test_limits::lower();
-    service_db::service().command(stored::run_edit)
+    service_db::service()
 }
 
 /// Returns a sandbox whose default table has these records. The table's first part holds `split_rows` of them, or all

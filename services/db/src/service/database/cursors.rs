@@ -16,7 +16,8 @@ const MARK_END: &[u8] = b"typed";
 pub struct Mark(Vec<u8>);
 
 impl Mark {
-    /// Returns the mark for a [typed request](super::typed_request). It has no field names, so a cursor survives a rename.
+    /// Returns the mark for a [typed request](super::typed_request). It has no field names, so a cursor survives a
+    /// rename.
     pub fn of(req: &StepRequest) -> Mark {
         if req.want == 0 || req.order_by.is_empty() || field::is_search(&req.order_by) {
             return Mark(vec![]);

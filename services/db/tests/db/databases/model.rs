@@ -62,7 +62,8 @@ fn random_tables(dice: &mut Dice) -> Value {
     for table in TABLES {
         let rules = Value::from_iter(["read", "create", "update", "delete"].map(|op| (op, dice.pick(&RULES))));
         let fields = json!({"user": dice.pick(&["fixed", "true", "true", "team in $joined"])});
-        tables[table] = json!({"rules": rules, "fields": fields, "schema": {"properties": {"n": {"maximum": 2}, "team": {}, "up": {}}}});
+        let schema = json!({"properties": {"n": {"maximum": 2}, "team": {}, "up": {}}});
+        tables[table] = json!({"rules": rules, "fields": fields, "schema": schema});
         tables[table]["indexes"] = json!([{"fields": ["user"], "unique": true, "where": "n > 0"}]);
         let actions = ["restrict", "cascade", "unset"];
         tables[table]["references"] = match table {
