@@ -47,6 +47,8 @@ wire::api_types! {
         pub ip: String,
         /// Whether the session may only be used to set up a required second factor. Only `user` gets such calls.
         pub needs_second_factor: bool,
+        /// Whether the call has an ordinary token, which only an endpoint that is open to any token can get.
+        pub is_server: bool,
     }
 
     /// Asks the `user` service whose access token this is. It fails with 401 if the token is not valid now.
