@@ -1,7 +1,7 @@
 //! The state that `commons push` has saved before each release, for a rollback.
 //!
-//! This is a reader instead of a step, because a step reaches one entity, and a saved release is compressed and cut into
-//! several secrets.
+//! This is a reader instead of a step, because a step reaches one entity, and a saved release is compressed and cut
+//! into several secrets.
 
 use super::databases;
 use serde_json::{Map, Value};

@@ -76,8 +76,8 @@ api_types! {
 
     /// Get a place's time zone, with its offset, daylight saving time and next clock change.
     pub struct ZoneRequest {
-        /// A city (`Paris, TX 75460`), a region, a country, a street address, `lat,lng`, a UK postcode, an IP address, or
-        /// a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows
+        /// A city (`Paris, TX 75460`), a region, a country, a street address, `lat,lng`, a UK postcode, an IP address,
+        /// or a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows
         /// name (`Tokyo Standard Time`).
         #[schemars(transform = SOME_PLACE.on())]
         pub location: String,

@@ -1,7 +1,7 @@
 //! Rules for gates, which are tests of the cluster's format. See `docs/internals/compatibility.md`.
 //!
-//! A feature has one gate, so that it is easy to delete a release later. Only the layers that run before data is migrated
-//! have gates on earlier formats.
+//! A feature has one gate, so that it is easy to delete a release later. Only the layers that run before data is
+//! migrated have gates on earlier formats.
 
 use super::Finding;
 use super::workspace::{File, Workspace};

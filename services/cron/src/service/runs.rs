@@ -1,7 +1,7 @@
 //! The lifecycle of a run: its start, its attempts, its retries and its entry in the history.
 //!
-//! Each attempt is a separate durable job. It reports its result to [`attempted`], which records it and sets a timer for
-//! the retry. A run that was stored in format 3 has one durable job for all its attempts, and records only its end.
+//! Each attempt is a separate durable job. It reports its result to [`attempted`], which records it and sets a timer
+//! for the retry. A run that was stored in format 3 has one durable job for all its attempts, and records only its end.
 
 use super::rows::*;
 use super::{signing, state};

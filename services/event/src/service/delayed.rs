@@ -1,5 +1,5 @@
-//! Publishing, now or later. A delayed event waits outside the log until it is due, and is then appended under the id that its
-//! publisher was given. One timer for each topic fires when the earliest event is due.
+//! Publishing, now or later. A delayed event waits outside the log until it is due, and is then appended under the id
+//! that its publisher was given. One timer for each topic fires when the earliest event is due.
 
 use super::delays::{DELAYED, DELAYS, Delays};
 use super::log::{self, BYTES_MAX, DELAYED_TIMER, REPLY_BYTES, event_bytes};

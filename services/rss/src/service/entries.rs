@@ -20,8 +20,8 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
     let mut index = vec![];
     let listed: BTreeSet<_> = items.iter().map(|item| item.id.clone()).collect();
     for ParsedItem { id, digest, link, title, summary, content, date, enclosures } in items {
-        // Entries that were stored before format 5 lack their enclosures, and have the plain digest. The flipped bit makes
-        // them count as changed.
+        // Entries that were stored before format 5 lack their enclosures, and have the plain digest. The flipped bit
+        // makes them count as changed.
         let digest = digest ^ 1;
         // If several items have the same id in the document, the parser gives them distinct ids, which can change as
         // other items are added or removed. The stored entry keeps its original id.

@@ -1,9 +1,9 @@
 //! The analyzer settings of an index, and the background re-indexing that applies them to existing records.
 //!
-//! An index that was stored in format 3 has no [`Analysis`] row. The migration calls [`prepare`], which creates the row and
-//! starts a timer that re-indexes the records in the order of their ids, a bounded batch per command. Each record swaps
-//! its old terms for new ones in one commit, and queries look for both kinds until no old ones are left, so a record
-//! can be found at every moment. A change of language runs the same pass again.
+//! An index that was stored in format 3 has no [`Analysis`] row. The migration calls [`prepare`], which creates the row
+//! and starts a timer that re-indexes the records in the order of their ids, a bounded batch per command. Each record
+//! swaps its old terms for new ones in one commit, and queries look for both kinds until no old ones are left, so a
+//! record can be found at every moment. A change of language runs the same pass again.
 
 use super::analyzer::{Analyzer, language_name};
 use super::postings;
@@ -55,8 +55,8 @@ pub fn analyzers(view: &View) -> Result<Vec<Analyzer>> {
     Ok([Analyzer::standard(&analysis.language)].into_iter().chain(legacy).collect())
 }
 
-/// Returns the analyzer for new records. It first gives an index its settings if it has none, and resumes a pass that has
-/// lost its timer.
+/// Returns the analyzer for new records. It first gives an index its settings if it has none, and resumes a pass that
+/// has lost its timer.
 pub fn prepare(tx: &mut Tx) -> Result<Analyzer> {
     let Some(analysis) = tx.get(&ANALYSIS)? else {
         set_language(tx, "")?;

@@ -2,8 +2,8 @@
 //!
 //! For `/PREFIX/ID/…` the server calls two internal endpoints of the service. `Resolve`, a shared query with the fields
 //! of [`Resolve`], returns the [`Owned`] name. `Serve`, a handler with the fields of [`Serve`], then runs as that account
-//! and returns the [`HttpResponse`]. A service that has a public `Resolve` calls the internal one `Locate`. The stream of
-//! [`crate::visit`] does the same as `Serve`, with bodies of any size.
+//! and returns the [`HttpResponse`]. A service that has a public `Resolve` calls the internal one `Locate`. The stream
+//! of [`crate::visit`] does the same as `Serve`, with bodies of any size.
 
 use crate::gateway::Context;
 use sdk::EndUser;

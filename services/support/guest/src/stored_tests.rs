@@ -24,7 +24,8 @@ const ID: &str = "one";
 const DEBIT: &str = r#"{"amount":1}"#;
 const MISSPELT_DEBIT: &str = r#"{"amount":1,"refrence":"a"}"#;
 
-/// The engine, whose code makes a debit and otherwise a transfer, and the gateway, which lists the writes that it accepts.
+/// The engine, whose code makes a debit and otherwise a transfer, and the gateway, which lists the writes that it
+/// accepts.
 #[derive(Clone, Default)]
 struct World(Arc<Mutex<Vec<(String, String)>>>);
 

@@ -36,8 +36,8 @@ wire::api_types! {
         #[doc(hidden)]
         #[serde(skip)]
         pub reserved: i32,
-        /// Whether a new password is refused if it is common or resembles the user's name. The default is true. Until an
-        /// account has set its options, that default applies only to end users.
+        /// Whether a new password is refused if it is common or resembles the user's name. The default is true. Until
+        /// an account has set its options, that default applies only to end users.
         pub refuse_common_passwords: Option<bool>,
         /// The fewest characters of a new password.
         #[schemars(transform = PASSWORD_LENGTH.on())]
