@@ -108,19 +108,19 @@ class Runs {
   }
 }
 
-/** @param {any} t @param {string} name @param {number} before The first edition. @param {number} after That of the edit. */
-async function editWhileHeld(t, name, before, after) {
+/** @param {any} t @param {string} name */
+async function editWhileHeld(t, name) {
   const runs = new Runs(t, name);
-  await t.owner.workflow.deploy({ ...deployment(name, "old"), edition: before });
+  await t.owner.workflow.deploy(deployment(name, "old"));
   await runs.hold();
-  await t.owner.workflow.deploy({ ...deployment(name, "new"), edition: after });
+  await t.owner.workflow.deploy(deployment(name, "new"));
   return runs;
 }
 
-/** @param {any} t @param {number} firstEdition */
-async function checkFirstVersions(t, firstEdition) {
+/** @param {any} t */
+export async function runsHaveTheEffectsOfTheirFirstVersion(t) {
   for (const name of Object.keys(EDITS)) {
-    const runs = await editWhileHeld(t, name, firstEdition, 2027);
+    const runs = await editWhileHeld(t, name);
     await runs.release();
     const first = await runs.outcome("old");
     for (const id of runs.points) t.equal(await runs.outcome(id), first, `${name} at ${id}`);
@@ -128,15 +128,9 @@ async function checkFirstVersions(t, firstEdition) {
 }
 
 /** @param {any} t */
-export const runsHaveTheEffectsOfTheirFirstVersion = (t) => checkFirstVersions(t, 2027);
-
-/** @param {any} t */
-export const soDoRunsThatWaitDuringAnAdoption = (t) => checkFirstVersions(t, 2026);
-
-/** @param {any} t */
 export async function anUpgradeNeverMixesVersionsThatAskForOtherRows(t) {
   for (const name of Object.keys(EDITS).filter((name) => EDITS[name].isVisible)) {
-    const runs = await editWhileHeld(t, name, 2027, 2027);
+    const runs = await editWhileHeld(t, name);
     const upgraded = (await t.owner.workflow.upgrade({ name })).runs;
     await runs.release();
     for (const id of runs.points) {
@@ -149,13 +143,12 @@ export async function anUpgradeNeverMixesVersionsThatAskForOtherRows(t) {
 
 /** @param {any} t */
 export async function anUpgradeBringsAFixToEveryPoint(t) {
-  for (const edition of [2026, 2027]) {
-    const name = edition === 2026 ? "price" : "shape";
+  for (const name of ["price", "shape"]) {
     const runs = new Runs(t, name);
     const old = deployment(name, "old");
-    await t.owner.workflow.deploy({ ...old, edition });
+    await t.owner.workflow.deploy(old);
     await runs.hold();
-    await t.owner.workflow.deploy({ source: old.source.replace(/await step\("refund".*/, '$& await step("thank");'), edition: 2027 });
+    await t.owner.workflow.deploy({ source: old.source.replace(/await step\("refund".*/, '$& await step("thank");') });
     await t.owner.workflow.upgrade({ name });
     await runs.release();
     const fixed = await runs.outcome("new");
@@ -165,14 +158,14 @@ export async function anUpgradeBringsAFixToEveryPoint(t) {
 }
 
 /** This also shows that the other tests can fail. @param {any} t */
-export async function withoutTheEditionEveryEditBreaksRunsAndTheyWarn(t) {
+export async function aForcedUpgradeBreaksRunsUnderEveryEdit(t) {
   for (const name of Object.keys(EDITS)) {
-    const runs = await editWhileHeld(t, name, 2026, 2026);
+    const runs = await editWhileHeld(t, name);
+    await t.owner.workflow.upgrade({ name, force: true });
     await runs.release();
     const right = [await runs.outcome("old"), await runs.outcome("new")];
     t.ok(!right.includes(await runs.outcome("signal go")), `${name} has broken nothing`);
     const warnings = String((await runs.run("signal go").status()).warnings);
-    t.ok(warnings.includes("from version 1 to other code without a check"), `${name}: ${warnings}`);
     t.equal(warnings.includes("no longer asks for the step"), Boolean(EDITS[name].isVisible), `${name}: ${warnings}`);
   }
 }

@@ -15,25 +15,23 @@ const name = "order";
 /** @param {any} t */
 export async function aRefundedOrderIsNotShippedAfterARollback(t) {
   const { workflow } = t.owner;
-  for (const [edition, options] of [[2026, {}], [2026, { pinned: true }], [2027, {}]]) {
-    for (const isCopy of [false, true]) {
-      const good = { source: script(checkout(""), options), edition };
-      await workflow.deploy(good);
-      await workflow.deploy({ source: script(checkout("null.total"), options) });
-      const run = workflow(name, "a");
-      await run.start();
-      await run.signal("go");
-      await t.settle();
-      await (isCopy ? workflow.deploy(good) : workflow.rollback({ name }));
-      const { runs } = await workflow.retryAll({ name, upgrade: isCopy });
-      t.ok(runs[0].error.includes('does not reach the step "refund", which the run has completed'), JSON.stringify(runs));
-      await t.rejects(workflow.retry({ name, id: "a", upgrade: isCopy }), "unsafe_retry");
-      await workflow.retry({ name, id: "a", upgrade: isCopy, force: true });
-      await run.result();
-      t.ok(String((await run.status()).warnings).includes('no longer asks for the step "refund"'));
-      await workflow.delete({ name, id: "a" });
-      await workflow.deleteWorkflow({ name });
-    }
+  for (const isCopy of [false, true]) {
+    const good = { source: script(checkout("")) };
+    await workflow.deploy(good);
+    await workflow.deploy({ source: script(checkout("null.total")) });
+    const run = workflow(name, "a");
+    await run.start();
+    await run.signal("go");
+    await t.settle();
+    await (isCopy ? workflow.deploy(good) : workflow.rollback({ name }));
+    const { runs } = await workflow.retryAll({ name, upgrade: isCopy });
+    t.ok(runs[0].error.includes('does not reach the step "refund", which the run has completed'), JSON.stringify(runs));
+    await t.rejects(workflow.retry({ name, id: "a", upgrade: isCopy }), "unsafe_retry");
+    await workflow.retry({ name, id: "a", upgrade: isCopy, force: true });
+    await run.result();
+    t.ok(String((await run.status()).warnings).includes('no longer asks for the step "refund"'));
+    await workflow.delete({ name, id: "a" });
+    await workflow.deleteWorkflow({ name });
   }
 }
 
@@ -42,7 +40,7 @@ export async function anUpgradeNamesTheFirstDifference(t) {
   const { workflow } = t.owner;
   // The first steps make the run long enough for checkpoints.
   const deploy = (/** @type {string} */ body) =>
-    workflow.deploy({ source: script(`for (let n = 0; n < 9; n++) await step("s" + n); ${body}`), edition: 2027 });
+    workflow.deploy({ source: script(`for (let n = 0; n < 9; n++) await step("s" + n); ${body}`) });
   await deploy(`await step("a"); await step("b"); await flow.waitFor("go");`);
   const run = workflow(name, "a");
   await run.start();
@@ -63,5 +61,9 @@ export async function anUpgradeNamesTheFirstDifference(t) {
 }
 
 /** @param {any} t */
-export const theEditionRefusesToUnpin = (t) =>
-  t.rejects(t.owner.workflow.deploy({ source: script("", { pinned: false }), edition: 2027 }), "bad_code");
+export async function aDeployRefusesTheOptionPinned(t) {
+  for (const pinned of [true, false]) {
+    const error = await t.owner.workflow.deploy({ source: script("", { pinned }) }).catch((/** @type {any} */ error) => error);
+    t.ok(error.reason === "bad_code" && error.detail.includes("Remove the option `pinned`"), String(error));
+  }
+}

@@ -64,7 +64,7 @@ pub fn check_packages_pass(seeds: u32) -> Result<()> {
     projects_in("packages")?.iter().try_for_each(|package| check_passes_with(package, seeds, &["--strict"]))
 }
 
-/// Compares workflows with ordinary promises. `tests/workflows/README.md` describes the model and its arguments.
+/// Compares workflows with an oracle. `tests/workflows/README.md` describes the model and its arguments.
 pub fn check_model_of_workflows(args: &[&str]) -> Result<()> {
     check_with_script("tests/workflows/run.py", args)
 }

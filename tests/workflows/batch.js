@@ -1,10 +1,7 @@
-// Runs cases side by side as workflows, and compares each with the reference, or under edition 2027 with the oracle.
+// Runs cases side by side as workflows, and compares each with the oracle.
 
 import { Oracle } from "./oracle.js";
-import { Reference } from "./reference.js";
 import { Timeline } from "./timeline.js";
-
-/* global selection */
 
 /** @typedef {import("./cases.js").Case} Case */
 /** @typedef {import("./cases.js").Operation} Operation */
@@ -36,7 +33,7 @@ function inputOf({ program, order }, { instants, marksCleanup = false }, start) 
   return { id: String(++lastId), program, at, marksCleanup };
 }
 
-/** Does what a caller does at an instant. @param {Pick<Reference, "signal" | "cancel">} run @param {string} instant */
+/** Does what a caller does at an instant. @param {Pick<Oracle, "signal" | "cancel">} run @param {string} instant */
 async function act(run, instant) {
   if (/^[ab]\d$/.test(instant)) await run.signal(instant[0], instant);
   if (/^(cancel|undo)/.test(instant)) await run.cancel({ undo: instant !== "cancel" });
@@ -45,11 +42,11 @@ async function act(run, instant) {
 /** @type {(reason: string) => (error: any) => unknown} */
 const tolerate = (reason) => (error) => error.reason === reason || Promise.reject(error);
 
-/** @param {any} t @param {string} code @param {number} edition */
-async function deploy(t, code = "plain", edition = selection.edition) {
+/** @param {any} t @param {string} code */
+async function deploy(t, code = "plain") {
   const { source } = await t.owner.workflow.describe({ name: NAME });
   // The added line makes this a new version, to which a rollback can return however many batches came before.
-  await t.owner.workflow.deploy({ source: `${source}\n`, env_vars: { CODE: code }, edition });
+  await t.owner.workflow.deploy({ source: `${source}\n`, env_vars: { CODE: code } });
 }
 
 /** @param {any} t @param {Operation} operation @param {import("./context.js").Input[]} inputs */
@@ -99,7 +96,7 @@ async function runWorkflows(t, operation, inputs, start) {
     const time = start + slot * SLOT_MS;
     await t.sleep(`${time - Date.now()}ms`);
     if (inputs[0].at.deploy === time) {
-      await deploy(t, operation.to, operation.adopts);
+      await deploy(t, operation.to);
       if (operation.upgrades) await upgradeRuns(t, operation, inputs);
     }
     if (inputs[0].at.retry === time) {
@@ -116,7 +113,7 @@ async function runWorkflows(t, operation, inputs, start) {
 /** @param {Operation} operation @param {import("./context.js").Input} input @param {number} start @returns {Promise<Outcome>} */
 async function predict({ remedy }, input, start) {
   const timeline = new Timeline(start);
-  const model = selection.edition === 2026 ? new Reference(timeline, input) : new Oracle(timeline, input);
+  const model = new Oracle(timeline, input);
   for (const [instant, time] of Object.entries(input.at)) timeline.at(time, () => act(model, instant));
   do await model.run();
   while (remedy && model.retry(remedy));
@@ -148,12 +145,10 @@ export async function runBatch(t, operation, cases) {
   for (const [index, input] of inputs.entries()) {
     const predicted = await predict(operation, input, start);
     // A run that ends later can receive more signals.
-    const ignored = isRetried || !predicted.unused ? { unused: [] } : {};
+    const ignored = isRetried ? { unused: [] } : {};
     const [actual, expected] = [outcomes[index], predicted].map((outcome) => describe({ ...outcome, ...ignored }, slotOf));
-    const hasStopped = operation.mayFail && outcomes[index].status === "failed" && actual.slice(1).every((step) => expected.includes(step));
-    if (hasStopped || String(actual) === String(expected)) continue;
-    const { error, warnings } = outcomes[index];
-    differences.push({ ...cases[index], actual: [...actual, error].join("; "), expected: expected.join("; "), warnings: String(warnings) });
+    if (String(actual) === String(expected)) continue;
+    differences.push({ ...cases[index], actual: [...actual, outcomes[index].error].join("; "), expected: expected.join("; ") });
   }
   return differences;
 }

@@ -8,8 +8,6 @@ import { programs } from "./programs.js";
  * @property {string[]} instants
  * @property {string} [from] The version of the code with which the runs begin.
  * @property {string} [to] The version that the instant `deploy` brings.
- * @property {boolean} [mayFail] Whether the manual lets a run fail instead of going on with another past.
- * @property {number} [adopts] The edition that the instant `deploy` brings.
  * @property {"all" | "some"} [upgrades] The runs that an upgrade after the deploy must move.
  * @property {boolean} [marksCleanup] Whether compensations have `cancellable: false`.
  * @property {"allow" | "skip"} [remedy] How the runs that have failed at an unmarked step are retried at the end.
@@ -25,22 +23,7 @@ const CANCELLED = ["branches", "sequence", "saga", "list", "cleanup"];
 const LATE = /^own error, .* rethrown: undo|(in a child|finally): undo|retriedAt: undo/;
 
 /** @type {Record<string, Operation>} */
-const released = {
-  nothing: { families: [...ALL, "alone"], instants: [], every: 11, always: /: rival a1 timeout resume$|: rival a1( timeout)?$|two dates/ },
-  checkpoints: { families: ALL, instants: [], from: "long", every: 17 },
-  cancel: { families: ["sequence", "saga"], instants: ["cancel"], every: 19 },
-  undo: { families: ["branches", "sequence", "saga"], instants: ["undo"], every: 19, always: /failed undo refunded|a1 undo shipped/ },
-  addSteps: { families: ALL, instants: ["deploy"], to: "moreSteps", every: 19 },
-  removeSteps: { families: ["sequence"], instants: ["deploy"], from: "moreSteps", to: "plain", every: 7 },
-  removeParallelSteps: { families: ["branches"], instants: ["deploy"], from: "moreSteps", to: "plain", mayFail: true, every: 11 },
-  pinned: { families: ["sequence"], instants: ["deploy"], from: "pinned", to: "broken", every: 29 },
-  failedStep: { families: ["race"], instants: ["failure", "retry"], from: "failing", every: 59, always: /^two (signals|waits).*: failure .* retry$/ },
-  badDeploy: { families: ["race"], instants: ["deploy", "retry"], to: "broken", every: 53, always: /rival a1 timeout deploy resume retry/ },
-  adoption: { families: ["race"], instants: ["deploy"], to: "plain", adopts: 2027, every: 61, always: /^wait, replaced: deploy rival resume a1/ },
-};
-
-/** @type {Record<string, Operation>} */
-const exact = {
+export const operations = {
   nothing: { families: [...ALL, "alone", "open"], instants: [], every: 17, always: /flag: rival a1 b1|(loop|unused signals): a1 a2 b1/ },
   checkpoints: { families: [...CANCELLED, "open"], instants: ["undo"], from: "long", marksCleanup: true, every: 83 },
   cancel: { families: ["sequence", "saga", "cleanup"], instants: ["cancel"], marksCleanup: true, every: 41 },
@@ -58,9 +41,6 @@ const exact = {
   // A wait can end while its run stands still, and it is then no mistake to replace it.
   failedStep: { families: ["race", "list"], instants: ["failure", "retry"], from: "failing", except: /replaced|loop/, every: 89 },
 };
-
-/** The operations of each edition. @type {Record<number, Record<string, Operation>>} */
-export const operations = { 2026: released, 2027: exact };
 
 /** Yields every order of the instants that keeps the order within each chain. @param {string[][]} chains @returns {Generator<string[]>} */
 function* orders(chains) {

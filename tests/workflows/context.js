@@ -1,4 +1,4 @@
-// What a program is written with. The same code runs in a workflow and in the reference.
+// What a program is written with. The same code runs in a workflow and in the oracle.
 
 import { programs } from "./programs.js";
 
@@ -19,8 +19,6 @@ import { programs } from "./programs.js";
  * @property {() => number} now
  * @property {(effect: Effect) => unknown} send
  * @property {(ms: number) => Promise<void>} delay A timer inside a step.
- * @property {() => void} abandonWaits Declares that the program has no more use for its open waits.
- * @property {(work: () => Promise<unknown>) => Promise<unknown>} compensate Runs work that no cancellation may stop.
  */
 
 /** The engine takes checkpoints of a run that has this many rows. */
@@ -37,7 +35,6 @@ export class Context {
     this.input = input;
     this.platform = platform;
     this.flow = platform.flow;
-    this.abandonWaits = platform.abandonWaits;
   }
 
   /** Runs work that no cancellation should stop. @param {(cleanup: Context) => Promise<unknown>} work */
@@ -45,7 +42,7 @@ export class Context {
     const cleanup = new Context(this.input, this.platform);
     cleanup.readings = this.readings;
     if (this.input.marksCleanup) cleanup.marks = { cancellable: false };
-    return this.platform.compensate(() => work(cleanup));
+    return work(cleanup);
   }
 
   /** @param {string} instant */

@@ -1,4 +1,4 @@
-// Compares workflows of edition 2026 with the same code on ordinary promises, in one test for each operation.
+// Compares workflows with the oracle, in one test for each operation.
 
 import { check } from "./check.js";
 
@@ -6,10 +6,13 @@ export const nothing = check("nothing");
 export const checkpoints = check("checkpoints");
 export const cancel = check("cancel");
 export const undo = check("undo");
-export const addSteps = check("addSteps");
+export const unmarked = check("unmarked");
+export const allow = check("allow");
+export const skip = check("skip");
+export const secondUndo = check("secondUndo");
+export const undoAfterFailure = check("undoAfterFailure");
 export const removeSteps = check("removeSteps");
-export const removeParallelSteps = check("removeParallelSteps");
-export const pinned = check("pinned");
-export const failedStep = check("failedStep");
 export const badDeploy = check("badDeploy");
-export const adoption = check("adoption");
+export const upgrade = check("upgrade");
+export const addSteps = check("addSteps");
+export const failedStep = check("failedStep");

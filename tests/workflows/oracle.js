@@ -1,9 +1,8 @@
-// Runs a program once by the rules that the manual gives for edition 2027. Nothing is stored or replayed.
+// Runs a program once by the rules of the manual. Nothing is stored or replayed.
 //
 // A *row* is a step, a sleep, a wait or a child. It is *marked* if it has `cancellable: false`.
 
 import { runProgram } from "./context.js";
-import { isCancellation, resultOfWait } from "./reference.js";
 
 /** @typedef {import("./context.js").Input} Input */
 /**
@@ -18,6 +17,12 @@ import { isCancellation, resultOfWait } from "./reference.js";
  * @property {(error: unknown) => void} reject
  * @property {Oracle} [child]
  */
+
+/** @type {(error: any) => boolean} */
+const isCancellation = (error) => Boolean(error) && (error.reason === "run_cancelled" || isCancellation(error.cause));
+
+/** @type {(asked: string | string[], signal: { name: string, value: unknown }) => unknown} */
+const resultOfWait = (asked, { name, value }) => (Array.isArray(asked) ? { signal: name, value } : value);
 
 /** @type {(row: Row) => boolean} */
 const hasEffects = ({ kind }) => kind === "step" || kind === "child";

@@ -36,7 +36,6 @@ for (const [name, wrap] of Object.entries(waits)) {
   const race = (isAbandoned) => async (c) => {
     const promise = wrap(c.wait("a", "timeout"), c);
     const winner = await Promise.race([promise, c.sleep("rival")]);
-    if (isAbandoned) c.abandonWaits();
     await c.step("winner", winner);
     await c.sleep("resume");
     return [winner, await (isAbandoned ? c.wait("a") : promise)];
@@ -74,7 +73,6 @@ for (const where of ["before", "inside"]) {
 for (const isFound of [true, false]) {
   add("alone", `then, replaced after a step returns ${isFound}`, ["rival resume", "timeout resume", "a1"], async (c) => {
     await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
-    c.abandonWaits();
     await c.sleep("resume");
     return Boolean(await c.step("check", isFound)) === isFound && c.wait("a");
   });
@@ -82,7 +80,6 @@ for (const isFound of [true, false]) {
 
 add("alone", "then, replaced if a result is large", ["rival resume", "timeout resume", "a1"], async (c) => {
   await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
-  c.abandonWaits();
   await c.sleep("resume");
   return Number(await c.step("total", 500)) > 100 && c.wait("a");
 });
@@ -124,7 +121,6 @@ for (const option of ["retriedAt", "lastsUntil"]) {
 add("branches", "reminders", ["first second", "a1 a2"], async (c) => {
   for (const instant of ["first", "second"]) {
     const winner = await Promise.race([c.wait("a").then((value) => ({ value })), c.sleep(instant)]);
-    c.abandonWaits();
     await c.step(instant, winner);
   }
   return c.wait("a");
@@ -155,7 +151,6 @@ add("sequence", "caught failure", ["again", "a1"], async (c) => {
 add("branches", "restart", ["rival resume", "a1 a2"], async (c) => {
   if (c.input.carried) return c.step("second", [c.input.carried, await c.wait("a")]);
   const carried = await Promise.race([c.wait("a"), c.sleep("rival")]);
-  c.abandonWaits();
   await c.sleep("resume");
   return c.flow.restart({ ...c.input, carried });
 });
@@ -244,8 +239,6 @@ add("list", "list, awaited again", ["rival resume", "timeout", "b1"], async (c) 
   await c.sleep("resume");
   return answer;
 });
-
-// Only edition 2027 defines what the programs from here on do.
 
 add("open", "handler sets a flag", ["rival", "a1", "b1"], async (c) => {
   let isStopped = false;

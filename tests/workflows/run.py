@@ -10,10 +10,8 @@ import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).parent
-EXCEPTIONS = HERE.parent / "life" / "exceptions.json"
 SHARED = ["programs.js", "context.js"]
-MODELS = ["timeline.js", "reference.js", "oracle.js"]
-TESTS = {2026: "model.test.js", 2027: "edition.test.js"}
+MODELS = ["timeline.js", "oracle.js"]
 
 
 def join(modules: list[str], main: str) -> str:
@@ -25,18 +23,16 @@ def join(modules: list[str], main: str) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("--edition", type=int, choices=TESTS, default=2026)
     parser.add_argument("--full", action="store_true", help="run every case instead of the sample")
     parser.add_argument("--operation", help="run only this operation")
     parser.add_argument("--only", default="", help="run every case whose title matches this regular expression")
     args = parser.parse_args()
-    exceptions = [row for row in json.loads(EXCEPTIONS.read_text()) if row["test"] == "workflows"]
     is_full = args.full or bool(args.only)
-    selection = {"edition": args.edition, "full": is_full, "only": args.only, "exceptions": exceptions}
+    selection = {"full": is_full, "only": args.only}
     with tempfile.TemporaryDirectory() as project:
         shutil.copy(HERE / "commons.toml", project)
         Path(project, "workflow.js").write_text(join(SHARED, "workflow.js"))
-        test = join([*SHARED, *MODELS, "cases.js", "batch.js", "check.js"], TESTS[args.edition])
+        test = join([*SHARED, *MODELS, "cases.js", "batch.js", "check.js"], "model.test.js")
         Path(project, "model.test.js").write_text(f"const selection = {json.dumps(selection)};\n{test}")
         # The first seed injects no faults, which would change the order of the instants.
         command = [args.binary.resolve(), "test", "--seeds", "1", "--timeout", "3600", "-o", "json"]
@@ -45,9 +41,6 @@ def main() -> int:
     results = [json.loads(line) for line in ran.stdout.splitlines()]
     for result in results:
         print(f"{result['test']}: {result.get('failure') or 'ok'}")
-    unknown = {row["operation"] for row in exceptions} - {result["test"] for result in results}
-    if unknown and not args.operation:
-        sys.exit(f"the exceptions name operations that did not run: {sorted(unknown)}")
     return ran.returncode
 
 

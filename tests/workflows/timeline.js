@@ -45,8 +45,6 @@ export class Timeline {
       now: () => this.now,
       send: (effect) => this.effects.push({ ...effect, time: this.now }),
       delay: (ms) => new Promise((resolve) => this.at(this.now + ms, resolve)),
-      abandonWaits() {},
-      compensate: (work) => work(),
     };
   }
 }

@@ -14,10 +14,7 @@ function body(flow, input) {
     now: () => Date.now(),
     send: (effect) => fetch(`https://effects.example/${input.id}`, { method: "POST", body: JSON.stringify(effect) }),
     delay: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-    // Only the reference needs these two. Under edition 2026, the engine must get them right by itself.
-    abandonWaits() {},
-    compensate: (work) => work(),
   });
 }
 
-export const model = workflow(body, process.env.CODE === "pinned" ? { pinned: true } : {});
+export const model = workflow(body);

@@ -185,7 +185,7 @@ class Replay {
   /** Returns an attempt's step, if the replay has reached it. @param {Attempt} attempt */
   stepOf(attempt) {
     const step = this.#steps.get(attempt.name);
-    // If a deploy has just added `once`, this attempt has not recorded that it begins.
+    // If an upgrade has just added `once`, this attempt has not recorded that it begins.
     return step && (attempt.once || !step.once) ? step : undefined;
   }
 

@@ -118,7 +118,7 @@ fn migrate_class(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
     if has_stricter_rules {
         visit.changed(format!(
             "The workflow {workflow} {STRICTER_RULES}. A run fails if a step returns a value that JSON changes, such \
-             as a Date, or if it waits for a signal that still has an open wait. Runs keep their version after a deploy."
+             as a Date, or if it waits for a signal that still has an open wait. A deploy moves no run."
         ));
     }
     // A version of 2027 can have runs of 2026 too.

@@ -32,16 +32,11 @@ fn a_checkout_and_a_loop_of_payments_write_once_without_keys() -> Result<()> {
 }
 
 #[test]
-fn workflows_act_like_ordinary_promises_in_every_order() -> Result<()> {
+fn workflows_follow_the_rules_of_the_manual_in_every_order() -> Result<()> {
     tests::applications::check_model_of_workflows(&["--full"])
 }
 
 #[test]
-fn workflows_follow_the_rules_of_the_edition_in_every_order() -> Result<()> {
-    tests::applications::check_model_of_workflows(&["--edition", "2027", "--full"])
-}
-
-#[test]
-fn runs_keep_their_decisions_through_edits_adoptions_and_upgrades() -> Result<()> {
+fn runs_keep_their_decisions_through_edits_and_upgrades() -> Result<()> {
     tests::applications::check_edits(&["edits.test.js"])
 }

@@ -76,7 +76,7 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. If it is empty, the release stays.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. Empty text keeps it.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
     }

@@ -92,7 +92,7 @@ api_types! {
         /// Describes a step that keeps failing, and that is retried for a day.
         #[schemars(transform = TEXT.on())]
         pub failing: String,
-        /// `needs_review` if an upgrade of the cluster has stopped it until it is retried or cancelled. Otherwise empty.
+        /// `needs_review` if an upgrade of the cluster has stopped it until its retry or cancellation, or else empty.
         #[schemars(transform = WORD.on())]
         pub reason: String,
     }
@@ -155,7 +155,7 @@ api_types! {
         pub restarts: u32,
         /// Whether it was cancelled with `undo`, and is still running or will undo its steps when it is retried.
         pub cancelling: bool,
-        /// `needs_review` if an upgrade of the cluster has stopped it until it is retried or cancelled. Otherwise empty.
+        /// `needs_review` if an upgrade of the cluster has stopped it until its retry or cancellation, or else empty.
         pub reason: String,
     }
 

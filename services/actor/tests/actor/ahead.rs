@@ -19,9 +19,8 @@ fn run_ahead(sandbox: &Sandbox) -> PostRequest {
 
 #[test]
 fn a_retry_gets_the_first_result_whichever_path_each_attempt_takes() {
-    let paths: [fn(&Sandbox); 4] = [
+    let paths: [fn(&Sandbox); 3] = [
         |_| {},
-        |sandbox| sandbox.set_format(Format::V5),
         |sandbox| send(sandbox, "a", json!({"tag": "sent"})),
         // The commit of this turn is rejected, so the command is repeated without it.
         |sandbox| {
@@ -33,13 +32,12 @@ fn a_retry_gets_the_first_result_whichever_path_each_attempt_takes() {
             })));
         },
     ];
-    for (first, second) in (0..4).flat_map(|first| (0..4).map(move |second| (first, second))) {
+    for (first, second) in (0..3).flat_map(|first| (0..3).map(move |second| (first, second))) {
         let sandbox = sandbox();
         for path in [first, second] {
             paths[path](&sandbox);
             sandbox.meanwhile(settle);
             assert_eq!(call_under(&sandbox, "id", json!({"tag": 1})).unwrap(), "one", "{first} {second}");
-            sandbox.set_format(Format::V6);
             deploy(&sandbox, "two");
         }
         sandbox.advance(2 * SECOND);
@@ -85,15 +83,6 @@ fn the_message_of_a_slow_turn_keeps_its_place_and_is_handled_if_its_runner_is_lo
     assert!(sandbox.call(post).unwrap().is_first);
     sandbox.advance(2 * SECOND);
     assert_eq!(tags(&sandbox, "a"), json!(["inbox", 2]));
-}
-
-#[test]
-fn a_leader_that_has_not_learned_of_format_6_stores_nothing() {
-    let sandbox = sandbox();
-    let (post, rows) = (run_ahead(&sandbox), sandbox.row_count());
-    sandbox.set_format(Format::V5);
-    assert!(!sandbox.call(post).unwrap_err().is_refusal());
-    assert_eq!(sandbox.row_count(), rows);
 }
 
 #[test]

@@ -14,22 +14,28 @@ fn a_step_fails_if_its_result_or_signal_would_exceed_the_size_limit_of_the_run()
     let mut journal = Journal::default();
     journal.steps.extend(["0", "1", "2"].map(String::from).into_iter().zip(steps));
     journal.record("a", Report { result: text(101), ..Report::default() });
-    journal.add_signal("go".into(), text(101), Default::default(), true).unwrap();
+    journal.add_signal("go".into(), text(101), Default::default()).unwrap();
     for step in journal.steps.values().skip(1) {
         assert!(step.has_failed() && step.error.as_ref().unwrap().message.contains("4 MiB in total"), "{step:?}");
     }
 }
 
 #[test]
-fn a_late_signal_is_stored_as_a_pair_before_format_6() {
-    for (is_format_6, fields) in [(false, 2), (true, 3)] {
+fn only_a_late_signal_is_stored_with_its_time() {
+    for (now, fields) in [(0, 2), (2, 3)] {
         let mut journal = Journal::default();
         let sleep = StoredStep { kind: Kind::Sleep, due: Some(sdk::Time(1)), ..Default::default() };
         journal.steps.insert("0".into(), sleep);
         journal.state.status = Status::Failed;
-        journal.add_signal("go".into(), Json(json!(1)), sdk::Time(2), is_format_6).unwrap();
+        journal.add_signal("go".into(), Json(json!(1)), sdk::Time(now)).unwrap();
         let stored = json!(journal.state);
         assert_eq!(stored["signals"][0].as_array().unwrap().len(), fields);
         assert_eq!(decode::<State>(Json(stored)).unwrap(), journal.state);
     }
+}
+
+#[test]
+fn a_run_that_format_7_stored_during_its_cancellation_decodes() {
+    let state: State = decode(Json(json!({"undo": {"stopping": {"cleanup": []}}, "edition": 2027}))).unwrap();
+    assert_eq!(state.undo, Undo::Stopping {});
 }

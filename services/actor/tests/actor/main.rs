@@ -9,7 +9,7 @@ mod shared_read;
 mod turns;
 mod workers;
 
-use sdk::{Format, Json, Result, Sandbox};
+use sdk::{Json, Result, Sandbox};
 use serde_json::{Value, json};
 use service_actor::internals::examples::COUNTER;
 use service_actor::*;
@@ -144,16 +144,6 @@ impl Gateway for AllowingGateway {
     fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
         Ok(())
     }
-}
-
-#[test]
-fn deploys_and_calls_are_refused_until_format_5_is_active() {
-    let sandbox = empty().0;
-    sandbox.set_format(Format::V4);
-    let errors =
-        [sandbox.call(DeployRequest::default().source("one".into())).err(), call(&sandbox, "a", json!({})).err()];
-    assert!(errors.iter().all(|error| error.as_ref().is_some_and(|error| error.reason == "upgrade_pending")));
-    assert_eq!(sandbox.row_count(), 0);
 }
 
 #[test]

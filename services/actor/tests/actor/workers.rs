@@ -130,16 +130,11 @@ fn a_commit_reserves_the_next_turn_whose_loss_counts_as_a_crash() {
 }
 
 #[test]
-fn a_worker_can_clear_an_actor_once_format_7_is_active() {
-    for (format, refusal, actors) in [(Format::V6, Some(503), 1), (Format::V7, None, 0)] {
-        let sandbox = workers().0;
-        sandbox.set_format(format);
-        send(&sandbox, "a", json!({}));
-        let turn = take(&sandbox, 1).remove(0);
-        assert_eq!(turn.can_clear, refusal.is_none());
-        let mut commit = commit_of(&turn);
-        commit.outcomes[0].clears_actor = true;
-        assert_eq!(sandbox.call(commit).err().map(|error| error.code), refusal);
-        assert_eq!(sandbox.call(ListRequest::default()).unwrap().actors.len(), actors);
-    }
+fn a_worker_can_clear_an_actor() {
+    let sandbox = workers().0;
+    send(&sandbox, "a", json!({}));
+    let mut commit = commit_of(&take(&sandbox, 1).remove(0));
+    commit.outcomes[0].clears_actor = true;
+    sandbox.call(commit).unwrap();
+    assert_eq!(sandbox.call(ListRequest::default()).unwrap().actors, []);
 }

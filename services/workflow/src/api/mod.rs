@@ -172,7 +172,7 @@ api_types! {
         /// The longest back-off in milliseconds. The default is one hour.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: Option<i32>,
-        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. If it is empty, the release stays.
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it. Empty text keeps it.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
     }

@@ -5,12 +5,16 @@ use super::*;
 
 /// Charges, does `middle`, and refunds if that throws.
 fn saga(middle: Value) -> Value {
-    json!([[step("charge", &["Debit"])], [with(middle, "caught", "rethrown")], [once("refund", &["Credit"])]])
+    json!([
+        [step("charge", &["Debit"])],
+        [with(middle, "caught", "rethrown")],
+        [protected(once("refund", &["Credit"]))]
+    ])
 }
 
 impl Test {
     fn undo(&self) -> String {
-        self.workflows.call(CancelV2Request::default().name(NAME.into()).id(ID.into()).undo(true)).unwrap().status
+        self.workflows.call(CancelRequest::default().name(NAME.into()).id(ID.into()).undo(true)).unwrap().status
     }
 
     fn undo_during_next_step(&self) {
@@ -20,7 +24,7 @@ impl Test {
 }
 
 #[test]
-fn the_cancellation_is_thrown_once_at_the_wait() {
+fn the_cancellation_is_thrown_at_the_wait() {
     let test = Test::started(saga(wait("go", None)));
     test.run();
     (0..2).for_each(|_| assert_eq!(test.undo(), "running"));
@@ -40,7 +44,10 @@ fn the_code_gets_the_result_of_a_step_in_flight_and_can_undo_it() {
 #[test]
 fn a_step_that_fails_in_flight_throws_the_cancellation_with_its_outcome() {
     for (error, status) in [(refusal(), "cancelled"), (lost_reply(), "unknown")] {
-        let test = Test::started(json!([[with(step("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &[])]]));
+        let test = Test::started(json!([
+            [with(step("ship", &["Ship"]), "caught", "rethrown")],
+            [protected(step("refund", &[]))]
+        ]));
         test.fail("Ship", error, 1);
         test.undo_during_next_step();
         assert_eq!(test.shown(), format!("cancelled, ship {status} 1, refund completed 1"));
@@ -59,9 +66,11 @@ fn a_step_that_has_not_begun_runs_only_if_it_is_not_cancellable() {
 }
 
 #[test]
-fn a_cancellation_does_not_interrupt_the_undoing_of_an_earlier_failure() {
-    let test =
-        Test::started(json!([[with(once("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &["Credit"])]]));
+fn a_cancellation_does_not_interrupt_the_protected_undoing_of_an_earlier_failure() {
+    let test = Test::started(json!([
+        [with(once("ship", &["Ship"]), "caught", "rethrown")],
+        [protected(step("refund", &["Credit"]))]
+    ]));
     test.fail("Ship", refusal(), 1);
     test.fail("Credit", refusal(), 1);
     assert_eq!(test.shown(), "running, ship failed 1, refund retrying 1");
@@ -71,27 +80,12 @@ fn a_cancellation_does_not_interrupt_the_undoing_of_an_earlier_failure() {
 }
 
 #[test]
-fn a_catch_that_does_not_rethrow_finishes_unless_the_run_would_wait_again() {
-    let ship = with(once("ship", &["Ship"]), "caught", true);
-    for (last, status, effects) in
-        [(step("mail", &["Mail"]), "completed", "Credit Mail"), (wait("go", None), "cancelled", "")]
-    {
-        let test = Test::started(json!([[ship], [step("refund", &["Credit"])], [last]]));
-        test.fail("Ship", refusal(), 1);
-        test.fail("Credit", refusal(), 1);
-        assert_eq!(test.shown(), "running, ship failed 1, refund retrying 1");
-        test.undo();
-        test.advance(SECOND);
-        assert_eq!((test.run().status.as_str(), test.effects().as_str()), (status, effects));
-    }
-}
-
-#[test]
-fn a_cancellation_spares_a_child_and_a_sleep_that_undo_an_earlier_failure() {
+fn a_cancellation_spares_a_protected_child_and_sleep_that_undo_an_earlier_failure() {
     let pause = json!({"kind": "sleep", "name": "pause", "seconds": 1});
     let refund = child("c", json!([[pause], [step("refund", &["Credit"])]]));
-    let [ship, refund, pause] = [once("ship", &["Ship"]), refund, pause].map(|one| with(one, "caught", "rethrown"));
-    let test = Test::parent(json!([[ship], [refund], [pause], [step("mail", &["Mail"])]]));
+    let stages = [once("ship", &["Ship"]), protected(refund), protected(pause)];
+    let [ship, refund, pause] = stages.map(|one| with(one, "caught", "rethrown"));
+    let test = Test::parent(json!([[ship], [refund], [pause], [protected(step("mail", &["Mail"]))]]));
     test.fail("Ship", refusal(), 1);
     assert_eq!(test.shown(), "running, ship failed 1, c waiting 1");
     test.undo();
@@ -111,7 +105,7 @@ fn a_run_that_cannot_undo_fails_and_its_retry_goes_on_undoing() {
 }
 
 fn with_waiting_child() -> Test {
-    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [step("release", &["Release"])]]);
+    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [protected(step("release", &["Release"]))]]);
     let test = Test::parent(saga(child("c", booking)));
     assert_eq!(test.shown(), "running, charge completed 1, c waiting 1");
     test
@@ -127,7 +121,7 @@ fn a_child_undoes_its_steps_before_its_parent_does() {
 
 #[test]
 fn a_parent_reports_a_child_that_could_not_undo_its_steps() {
-    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [once("release", &["Release"])]]);
+    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [protected(once("release", &["Release"]))]]);
     let test = Test::parent(saga(child("c", booking)));
     test.run();
     test.fail("Release", refusal(), 1);
@@ -151,44 +145,6 @@ fn a_cancelled_child_throws_in_its_parent() {
     let test = with_waiting_child();
     test.workflows.call(CancelRequest::default().name(NAME.into()).id("c".into())).unwrap();
     assert_eq!((test.run().error.as_str(), test.effects().as_str()), ("the child run was cancelled", "Debit Credit"));
-}
-
-#[test]
-fn undo_is_refused_before_format_6() {
-    let test = Test::started(json!([[wait("go", None)]]));
-    test.workflows.set_format(Format::V5);
-    let error = test.workflows.call_json("Cancel", json!({"name": NAME, "id": ID, "undo": true})).unwrap_err();
-    assert_eq!(error.reason, "upgrade_pending");
-    assert_eq!(test.shown(), "running, go waiting 0");
-}
-
-#[test]
-fn only_a_run_of_2026_rehearses_its_cancellation() {
-    for edition in [2026, 2027] {
-        let test = Test::empty();
-        let refund = with(step("refund", &["Credit"]), "is_protected", true);
-        let stages = json!([[with(wait("go", None), "caught", "rethrown")], [refund]]);
-        let mut request = json!(deploy(stages));
-        request["edition"] = edition.into();
-        test.workflows.call_json("Deploy", request).unwrap();
-        test.start(ID, Value::Null);
-        test.undo();
-        assert_eq!(test.shown(), "cancelled, go cancelled 0, refund completed 1");
-        assert_eq!(test.world.lock().pretended > 0, edition == 2026);
-    }
-}
-
-#[test]
-fn a_second_undo_and_a_list_of_signals_need_format_7() {
-    let test = Test::started(json!([[with(wait("a", None), "caught", true)], [wait("b", None)]]));
-    test.workflows.set_format(Format::V6);
-    test.actors.set_format(Format::V6);
-    (0..2).for_each(|_| assert_eq!(test.undo(), "running"));
-    test.start("list", json!({"stages": [[{"kind": "signal", "name": "a or b", "any_of": ["a", "b"]}]]}));
-    assert!(test.other("list").error.contains("needs format 7"));
-    test.workflows.set_format(Format::V7);
-    test.actors.set_format(Format::V7);
-    assert_eq!(test.undo(), "cancelled");
 }
 
 #[test]

@@ -60,9 +60,8 @@ impl Engine for Keeping {
 }
 
 /// Completes a run whose first step is retried after a write. Returns what happened, and how many rows the engine got.
-fn complete_run(format: Format, loses_every: usize) -> ([String; 3], usize) {
+fn complete_run(loses_every: usize) -> ([String; 3], usize) {
     let test = Test::empty();
-    test.actors.set_format(format);
     let rest = (1..STEPS - 1).map(|n| json!([step(&n.to_string(), &[])]));
     let first = [json!([step("pay", &["Credit", "Debit"])]), json!([once("ship", &["Ship"])])];
     test.deploy(first.into_iter().chain(rest).collect());
@@ -80,10 +79,9 @@ fn complete_run(format: Format, loses_every: usize) -> ([String; 3], usize) {
 
 #[test]
 fn each_result_is_sent_once_and_a_lost_checkpoint_changes_nothing() {
-    let (expected, rows_sent) = complete_run(Format::V6, usize::MAX);
+    let (expected, rows_sent) = complete_run(usize::MAX);
     assert_eq!((expected[1].as_str(), rows_sent), ("Credit Debit Ship", STEPS));
     for loses_every in [1, 3, 4] {
-        assert_eq!(complete_run(Format::V6, loses_every).0, expected);
+        assert_eq!(complete_run(loses_every).0, expected);
     }
-    assert_eq!(complete_run(Format::V5, usize::MAX), (expected, STEPS * STEPS));
 }

@@ -122,19 +122,6 @@ fn a_child_that_cannot_start_fails_its_parent_with_the_cause() {
 }
 
 #[test]
-fn children_and_restarts_wait_for_format_6() {
-    for last in [child("c", json!([])), restart(json!([]))] {
-        let test = Test::parent(json!([[wait("go", None)], [last]]));
-        test.actors.set_format(Format::V5);
-        test.signal("go", Value::Null).unwrap();
-        assert_eq!(test.shown(), "failed, go completed 0");
-        test.actors.set_format(Format::V6);
-        test.retry(false).unwrap();
-        assert_eq!(test.run().status, "completed");
-    }
-}
-
-#[test]
 fn a_restart_keeps_the_signals_and_gives_its_steps_new_request_ids() {
     let round = |next: Value| json!([[step("pay", &["Debit"])], [wait("item", None)], next]);
     let test = Test::started(round(json!([restart(round(json!([restart(round(json!([])))])))])));

@@ -3,7 +3,8 @@
 //! A script is a JSON list of stages, and a stage is a list of steps that run in parallel. The steps have the form in
 //! which the JavaScript side of workflows (the prelude) reports them. A step makes its `calls` to the gateway, and
 //! returns its `result` or its name. The workflow returns the results of all steps, and throws the first error of a
-//! step that is not `caught`. A step with `restart` restarts the run, and an input with `stages` replaces the script.
+//! step that is not `caught`. A step with `restart` restarts the run, and one with `broken_rule` fails it with that
+//! error. An input with `stages` replaces the script.
 
 use futures::future::BoxFuture;
 use sdk::{Error, Result};
@@ -32,8 +33,6 @@ pub struct State {
     pub meanwhile: Option<Hook>,
     /// The concurrency that the next deploy declares.
     pub concurrency: u32,
-    /// How many made-up results the replays have got.
-    pub pretended: usize,
     replies: BTreeMap<String, Result<String>>,
 }
 
@@ -54,7 +53,9 @@ impl World {
             match host.call(HostCall::Call { service, endpoint: endpoint.into(), json, key }).await {
                 Err(error) if endpoint != "Optional" => {
                     let is_unknown = error.outcome == wire::Outcome::Unknown;
-                    return json!({"error": {"message": error.detail, "code": error.code, "is_unknown": is_unknown}});
+                    return json!({"error": {
+                        "message": error.detail, "reason": error.reason, "code": error.code, "is_unknown": is_unknown,
+                    }});
                 }
                 _ => {}
             }
@@ -75,14 +76,13 @@ impl World {
             let shape = |name: &&str| {
                 json!({
                     "name": name, "methods": [], "open": [], "state_version": 1,
-                    "concurrency": concurrency, "is_pinned": code.contains("is_pinned"),
+                    "concurrency": concurrency,
                 })
             };
             return names.iter().map(shape).collect();
         }
         let history = request["history"].as_array().unwrap().iter();
         let history: BTreeMap<_, _> = history.map(|done| (done["name"].as_str(), done)).collect();
-        self.lock().pretended += history.values().filter(|row| row["is_pretended"] == true).count();
         if code == REVIEW {
             let wait = json!({"open": [{"kind": "signal", "name": "approval", "signal": "approval"}]});
             return if history.is_empty() { wait } else { json!({"end": {"error": "rejected"}}) };
@@ -93,7 +93,11 @@ impl World {
             let (mut open, mut seen) = (vec![], after);
             for mut step in stage {
                 if let Some(input) = step.get("restart") {
-                    return json!({"open": open, "end": {"result": input, "is_restart": true}, "is_missed": true});
+                    let end = json!({"result": input, "is_restart": true, "after": after});
+                    return json!({"open": open, "end": end, "is_missed": true});
+                }
+                if let Some(error) = step.get("broken_rule") {
+                    return json!({"open": open, "end": {"error": error, "breaks_rule": true}, "is_missed": true});
                 }
                 asked.push(step["name"].clone());
                 if step["name"] == request["step"]["name"] {
@@ -107,7 +111,7 @@ impl World {
                 seen = seen.max(done["order"].as_u64().unwrap());
                 results.push(done["result"].clone());
                 if !done["error"].is_null() && step["caught"] != true {
-                    thrown = json!({"error": done["error"]["message"], "step": step["name"]});
+                    thrown = json!({"error": done["error"]["message"], "step": step["name"], "after": seen});
                 }
                 if !thrown.is_null() && step["caught"] != "rethrown" {
                     return json!({"open": open, "end": thrown, "is_missed": true});
@@ -119,7 +123,7 @@ impl World {
             after = seen;
         }
         let keep_seconds = &request["input"]["keep_seconds"];
-        json!({"end": {"result": results}, "keep_seconds": keep_seconds, "is_missed": true})
+        json!({"end": {"result": results, "after": after}, "keep_seconds": keep_seconds, "is_missed": true})
     }
 }
 

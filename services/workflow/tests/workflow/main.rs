@@ -5,15 +5,17 @@ mod cancel;
 mod checkpoints;
 mod children;
 mod engine;
+mod review;
 mod runs;
 mod slow;
 mod steps;
 mod triggers;
 mod upgrades;
 mod versions;
+mod withheld;
 
 use engine::World;
-use sdk::{Error, Format, Json, Reason, Result, Sandbox};
+use sdk::{Error, Json, Reason, Result, Sandbox};
 use serde_json::{Value, json};
 use service_support_guest::engine::SharedEngine;
 use service_support_guest::gateway::{Context, SharedGateway};
@@ -73,6 +75,11 @@ impl Test {
 
     fn retry(&self, force: bool) -> Result<RetryResponse> {
         self.workflows.call(RetryRequest::default().name(NAME.into()).id(ID.into()).force(force))
+    }
+
+    /// Retries the run with the version in use.
+    fn retry_upgraded(&self) -> Result<RetryResponse> {
+        self.workflows.call(RetryRequest::default().name(NAME.into()).id(ID.into()).upgrade(true))
     }
 
     fn delete(&self) -> Result<DeleteResponse> {
@@ -140,6 +147,11 @@ fn with(mut step: Value, field: &str, value: impl Into<Value>) -> Value {
     step
 }
 
+/// Returns a step, a sleep, a wait or a child with `cancellable: false`.
+fn protected(step: Value) -> Value {
+    with(step, "is_protected", true)
+}
+
 fn refusal() -> Error {
     Reason::bad_request("insufficient").because("too little")
 }
@@ -151,16 +163,6 @@ fn lost_reply() -> Error {
 #[test]
 fn documented_examples_match_the_responses() {
     Test::empty().workflows.run_examples();
-}
-
-#[test]
-fn nothing_is_stored_before_format_5() {
-    let test = Test::empty();
-    test.workflows.set_format(Format::V4);
-    for error in [test.workflows.call(deploy(json!([]))).err(), test.cancel().err(), test.find().err()] {
-        assert_eq!(error.unwrap().reason, "upgrade_pending");
-    }
-    assert_eq!(test.workflows.row_count() + test.actors.row_count(), 0);
 }
 
 #[test]

@@ -84,18 +84,7 @@ fn a_large_result_survives_a_lost_node_and_is_deleted_with_its_run() {
 }
 
 #[test]
-fn long_timeouts_concurrency_and_large_results_need_format_6() {
-    let (test, request) = (Test::empty(), deploy(json!([[{"name": "ask", "policy": {"large": true}}]])));
-    let set_format = |format| [&test.workflows, &test.actors].into_iter().for_each(|one| one.set_format(format));
-    set_format(Format::V5);
-    assert_eq!(test.workflows.call(request.clone().timeout(31)).unwrap_err().reason, "upgrade_pending");
-    test.workflows.call(request.clone()).unwrap();
-    test.start(ID, Value::Null);
-    assert!(test.run().error.contains("needs format 6") && test.begun().is_empty());
-    test.world.lock().concurrency = 1;
-    assert_eq!(test.workflows.call(request.clone()).unwrap_err().reason, "upgrade_pending");
-    set_format(Format::V6);
-    assert_eq!(test.workflows.call(request.timeout(900)).unwrap().workflows[0].timeout, 900);
-    test.retry(false).unwrap();
-    assert_eq!(test.run().status, "completed");
+fn a_workflow_can_have_a_longer_time_limit_than_an_actor() {
+    let deployed = Test::empty().workflows.call(deploy(json!([])).timeout(900)).unwrap();
+    assert_eq!(deployed.workflows[0].timeout, 900);
 }

@@ -108,7 +108,7 @@ fn new_code_can_handle_the_failure_of_a_run_once_step() {
     test.fail("Ship", lost_reply(), 1);
     test.run();
     test.deploy(json!([[with(once("ship", &["Ship"]), "caught", true)], [step("ask", &[])]]));
-    test.retry(false).unwrap();
+    test.retry_upgraded().unwrap();
     assert_eq!(test.shown(), "completed, ship unknown 1, ask completed 1");
 }
 
@@ -139,27 +139,25 @@ fn a_failed_step_is_not_retried_after_a_later_step_has_compensated_for_it() {
 
 #[test]
 fn a_step_is_not_repeated_once_its_request_ids_may_have_expired() {
-    let after = |format, time| {
+    let after = |time| {
         let test = Test::started(json!([[step("pay", &["Debit"])]]));
-        test.actors.set_format(format);
         test.fail("Debit", lost_reply(), 1);
         test.run();
         // The cluster was down, or has been restored from an old backup.
         test.advance(time);
         test
     };
-    for (format, limit) in [(Format::V6, 13 * DAY / 2), (Format::V7, 73 * DAY / 2)] {
-        assert_eq!(after(format, limit - SECOND).shown(), "completed, pay completed 2");
-        let test = after(format, limit);
-        assert_eq!(test.shown(), "failed, pay unknown 1");
-        assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
-        test.retry(true).unwrap();
-        assert_eq!(test.shown(), "completed, pay completed 2");
-    }
+    let limit = 73 * DAY / 2;
+    assert_eq!(after(limit - SECOND).shown(), "completed, pay completed 2");
+    let test = after(limit);
+    assert_eq!(test.shown(), "failed, pay unknown 1");
+    assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
+    test.retry(true).unwrap();
+    assert_eq!(test.shown(), "completed, pay completed 2");
 }
 
 #[test]
-fn a_failed_run_can_be_retried_for_as_long_as_it_is_kept() {
+fn a_failed_run_can_be_retried_a_month_later() {
     let test = Test::started(json!([[step("pay", &["Debit", "Ship"])]]));
     for _ in 0..2 {
         exhaust(&test, "Ship");
@@ -170,13 +168,17 @@ fn a_failed_run_can_be_retried_for_as_long_as_it_is_kept() {
 }
 
 #[test]
-fn a_deploy_can_add_reorder_and_remove_steps_during_a_run() {
+fn a_forced_upgrade_can_add_reorder_and_remove_steps_during_a_run() {
     let test = Test::started(json!([[step("a", &[])], [step("b", &[])], [wait("go", None)], [step("c", &[])]]));
+    let upgrade = |stages: Value| {
+        test.deploy(stages);
+        test.workflows.call(UpgradeRequest::default().name(NAME.into()).force(true)).unwrap();
+    };
     test.run();
-    test.deploy(json!([[step("b", &[])], [step("a", &[])], [wait("go", None)], [step("c", &[]), step("gone", &[])]]));
+    upgrade(json!([[step("b", &[])], [step("a", &[])], [wait("go", None)], [step("c", &[]), step("gone", &[])]]));
     test.signal("go", json!(1)).unwrap();
     // The steps `c` and `gone` are scheduled, but their code has not begun to run.
-    test.deploy(json!([[step("b", &[])], [step("new", &[])], [wait("go", None)], [step("c", &[])]]));
+    upgrade(json!([[step("b", &[])], [step("new", &[])], [wait("go", None)], [step("c", &[])]]));
     assert_eq!((test.run().result.0, test.begun().as_str()), (json!(["b", "new", 1, "c"]), "a b new c"));
     assert!(test.shown().ends_with("c completed 1, gone cancelled 0, new completed 1"), "{}", test.shown());
 }
@@ -215,6 +217,6 @@ fn a_run_past_a_limit_fails_with_a_clear_error() {
         test.advance(SECOND);
         let run = test.run();
         assert!(run.status != "running" && run.error.is_empty() == error.is_empty(), "{error}: {}", run.error);
-        assert!(run.error.starts_with(error), "{}", run.error);
+        assert!(run.error.contains(error), "{}", run.error);
     }
 }

@@ -1,24 +1,24 @@
 //! Tests of runs that are started by a schedule or by the events of a topic.
 
 use super::*;
-use sdk::Format;
+use sdk::Read;
 use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
 use service_event::{DeadLettersRequest, PublishRequest, ReadRequest};
+use service_workflow::internals::triggers::TRIGGERS;
 
 fn ids(test: &Test) -> Vec<String> {
     test.workflows.call(ListRequest::default()).unwrap().runs.into_iter().map(|run| run.id).collect()
 }
 
-/// Returns services in the last format in which a trigger keeps its own position.
-fn without_groups() -> Test {
+fn subscribed() -> Test {
     let test = Test::empty();
-    set_format(&test, Format::V6);
+    test.workflows.call(deploy(json!([[step("a", &[])]])).topic(Some("orders".into()))).unwrap();
     test
 }
 
-fn set_format(test: &Test, format: Format) {
-    test.workflows.set_format(format);
-    test.events.set_format(format);
+fn publish(test: &Test, text: String) -> String {
+    let message = serde_json::from_value(json!({ "text": text })).unwrap();
+    test.events.call(PublishRequest { topic: "orders".into(), message, ..Default::default() }).unwrap().id
 }
 
 /// Delivers the messages between `workflow` and `event`. `seen` counts those that each of the two has sent before.
@@ -32,7 +32,7 @@ fn exchange(test: &Test, seen: &mut (usize, usize)) {
             match message.endpoint.as_str() {
                 "event.subscribe" => deliver::<SubscribeRequest>(&test.events, message.request),
                 "event.unsubscribe" => deliver::<UnsubscribeRequest>(&test.events, message.request),
-                _ => deliver::<service_event::WatchRequest>(&test.events, message.request),
+                other => panic!("the workflow has sent {other}"),
             }
         } else if let Some(message) = test.events.sent().get(seen.1).cloned() {
             seen.1 += 1;
@@ -59,33 +59,31 @@ fn a_schedule_starts_one_run_for_each_scheduled_time_and_keeps_its_timing_across
 
 #[test]
 fn events_that_expired_before_they_started_a_run_are_logged() {
-    let test = without_groups();
-    let publish = || test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
-    publish();
-    test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
+    let test = subscribed();
+    exchange(&test, &mut (0, 0));
+    // The messages that would wake the workflow are lost.
     for _ in 0..2 {
-        publish();
+        publish(&test, "late".into());
         test.events.advance(4 * DAY);
     }
     test.advance(3600 * SECOND);
     let log = test.workflows.call(LogsRequest::default().name(NAME.into())).unwrap().logs;
-    assert_eq!((ids(&test).len(), log.matches("expired before they were delivered").count()), (1, 1), "{log}");
+    assert_eq!((ids(&test).len(), log.matches("before they were").count()), (1, 1), "{log}");
 }
 
 #[test]
 fn events_start_runs_within_an_hour_if_the_topic_subscription_was_lost() {
-    let test = without_groups();
-    test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
-    for runs in 1..=2 {
-        test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
-        assert!(test.events.sent().is_empty());
-        let backlog = |name: &str| test.workflows.call(BacklogRequest::default().name(name.into()));
-        assert!(backlog(NAME).is_ok_and(|backlog| backlog.events == 1 && backlog.oldest.is_some()));
-        assert!(backlog("other").unwrap_err().is(&WORKFLOW_NOT_FOUND));
-        test.advance(3600 * SECOND);
-        assert_eq!(backlog(NAME).unwrap(), BacklogResponse::default());
-        assert_eq!(ids(&test).len(), runs);
-    }
+    let test = subscribed();
+    let mut seen = (test.workflows.sent().len(), 0);
+    publish(&test, "one".into());
+    exchange(&test, &mut seen);
+    let backlog = |name: &str| test.workflows.call(BacklogRequest::default().name(name.into()));
+    assert!(ids(&test).is_empty());
+    assert!(backlog(NAME).is_ok_and(|backlog| backlog.events == 1 && backlog.oldest.is_some()));
+    assert!(backlog("other").unwrap_err().is(&WORKFLOW_NOT_FOUND));
+    test.advance(3600 * SECOND);
+    exchange(&test, &mut seen);
+    assert_eq!((backlog(NAME).unwrap(), ids(&test).len()), (BacklogResponse::default(), 1));
     test.workflows.call(DeleteWorkflowRequest::default().name(NAME.into())).unwrap();
     test.advance(30 * DAY);
     test.workflows.sweep().unwrap();
@@ -106,38 +104,30 @@ fn a_bad_trigger_deploys_nothing() {
 
 #[test]
 fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
-    for calls in 0..8 {
-        let test = without_groups();
-        let publish = |text: String| {
-            let message = serde_json::from_value(json!({ "text": text })).unwrap();
-            test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
-        };
-        publish("earlier".into());
+    for calls in 0..16 {
+        let (test, mut seen) = (Test::empty(), (0, 0));
+        publish(&test, "earlier".into());
         test.workflows.call(deploy(json!([[step("a", &[])]])).topic(Some("orders".into()))).unwrap();
-        let watch = test.workflows.sent().remove(0).request;
-        test.events.call(serde_json::from_value::<service_event::WatchRequest>(watch).unwrap()).unwrap();
-        let events = [publish("one".into()), publish("x".repeat(60 << 10)), publish("two".into())];
-        let woken = test.events.sent().remove(0);
-        assert_eq!((woken.endpoint.as_str(), woken.entity.as_str()), ("workflow.wake", NAME));
-        test.workflows.call(serde_json::from_value::<WakeRequest>(woken.request).unwrap()).unwrap();
+        exchange(&test, &mut seen);
+        let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text| publish(&test, text));
         test.workflows.lose_node_after(calls);
-        test.advance(Duration::ZERO);
+        exchange(&test, &mut seen);
         test.advance(10 * SECOND);
-        assert_eq!(ids(&test), [&events[2], &events[0]].map(|id| format!("event-{id}")));
-        assert_eq!(test.begun(), "a a");
+        exchange(&test, &mut seen);
+        let (mut runs, mut expected) = (ids(&test), [&events[0], &events[2]].map(|id| format!("event-{id}")));
+        runs.sort();
+        expected.sort();
+        assert_eq!((runs, test.begun().as_str()), (expected.into(), "a a"), "{calls}");
         let dead = test.events.call(ReadRequest { topic: "orders.dead".into(), ..Default::default() }).unwrap();
         assert_eq!(dead.events.len(), 1);
-        let position = test.workflows.call(ReadTriggersRequest::default().name(NAME.into())).unwrap().position;
-        let last = test.events.call(service_event::PlaceRequest { topic: "orders".into(), ..Default::default() });
-        assert_eq!(position, last.unwrap().after);
+        assert_eq!(test.workflows.call(BacklogRequest::default().name(NAME.into())).unwrap().events, 0);
     }
 }
 
 #[test]
 fn a_workflow_watches_its_topic_again_after_a_loss() {
-    let test = without_groups();
-    test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
-    let watches = || test.workflows.sent().iter().filter(|message| message.endpoint == "event.watch").count();
+    let test = subscribed();
+    let watches = || test.workflows.sent().iter().filter(|message| message.endpoint == "event.subscribe").count();
     assert_eq!(watches(), 1);
     test.workflows.reconcile().unwrap();
     assert_eq!(watches(), 2);
@@ -152,13 +142,16 @@ fn a_workflow_watches_its_topic_again_after_a_loss() {
 #[test]
 fn each_event_starts_one_run_despite_a_conversion_a_node_loss_and_a_rename() {
     for calls in 0..24 {
-        let (test, mut seen) = (without_groups(), (0, 0));
-        test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
+        let test = subscribed();
+        // The workflow has its own position, as formats 5 and 6 stored it, and the topic knows nothing of it.
+        let mut seen = (test.workflows.sent().len(), 0);
+        let leave_group = |tx: &mut sdk::Tx| tx.put(&TRIGGERS, &tx.get_or_default(&TRIGGERS)?.is_in_group(false));
+        test.workflows.change(NAME, leave_group).unwrap();
         let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text: String| {
             let message = serde_json::from_value(json!({ "text": text, "stages": [] })).unwrap();
-            test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
+            test.events.call(PublishRequest { topic: "orders".into(), message, ..Default::default() }).unwrap().id
         });
-        set_format(&test, Format::V7);
+        test.workflows.call(WakeRequest::default().name(NAME.into())).unwrap();
         test.workflows.lose_node_after(calls);
         exchange(&test, &mut seen);
         let renamed = deploy(json!([])).source("two".into()).name("b".into()).topic(Some("orders".into()));

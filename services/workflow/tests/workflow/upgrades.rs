@@ -1,4 +1,4 @@
-//! Upgrades of runs, and the adoption of pins. `tests/edits` has the cases that need the real runtime.
+//! Upgrades of runs. `tests/edits` has the cases that need the real runtime.
 
 use super::*;
 
@@ -7,19 +7,8 @@ fn script(first: &str, last: &str) -> Value {
     json!([[step(first, &[])], [wait("go", None)], [step(last, &[])]])
 }
 
-fn with_option_pinned(mut stages: Value) -> Value {
-    stages[0][0]["is_pinned"] = true.into();
-    stages
-}
-
-fn adopt(test: &Test, stages: Value) -> DeployResponse {
-    test.workflows.call(deploy(stages).edition(2027).scopes(vec!["workflow:Start".into()])).unwrap()
-}
-
-fn waiting(stages: Value, edition: i32) -> Test {
-    let test = Test::empty();
-    test.workflows.call(deploy(stages).edition(edition)).unwrap();
-    test.start(ID, Value::Null);
+fn waiting(stages: Value) -> Test {
+    let test = Test::started(stages);
     test.run();
     test
 }
@@ -42,7 +31,7 @@ fn finish(test: &Test) -> String {
 
 #[test]
 fn an_upgrade_moves_the_runs_that_fit_and_names_the_others() {
-    let test = waiting(script("charge", "v1"), 2027);
+    let test = waiting(script("charge", "v1"));
     test.deploy(script("pay", "v2"));
     test.start("later", Value::Null);
     test.deploy(script("pay", "v3"));
@@ -57,7 +46,7 @@ fn an_upgrade_moves_the_runs_that_fit_and_names_the_others() {
 
 #[test]
 fn a_forced_difference_is_shown_and_does_not_block_the_next_upgrade() {
-    let test = waiting(script("charge", "v1"), 2027);
+    let test = waiting(script("charge", "v1"));
     test.deploy(script("pay", "v2"));
     assert_eq!(upgrade(&test, all().force(true)), ["run running 2"]);
     assert!(test.run().warnings.concat().contains("no longer asks for the step \"charge\", which"));
@@ -67,10 +56,9 @@ fn a_forced_difference_is_shown_and_does_not_block_the_next_upgrade() {
 }
 
 #[test]
-fn a_dry_run_does_not_wake_a_run_that_is_not_pinned() {
-    let test = waiting(script("charge", "v1"), 2026);
+fn a_dry_run_moves_no_run() {
+    let test = waiting(script("charge", "v1"));
     test.deploy(script("pay", "v2"));
-    assert!(upgrade(&test, all())[0].contains("is not pinned"));
     assert_eq!(upgrade(&test, all().force(true).dry_run(true)), ["run running 2"]);
     assert_eq!((test.run().version, test.begun().as_str()), (1, "charge"));
 }
@@ -78,13 +66,12 @@ fn a_dry_run_does_not_wake_a_run_that_is_not_pinned() {
 #[test]
 fn a_failed_run_is_checked_too_and_its_new_code_may_handle_the_failure() {
     let test = Test::empty();
-    adopt(&test, json!([[once("ship", &["Ship"])]]));
+    test.deploy(json!([[once("ship", &["Ship"])]]));
     test.fail("Ship", lost_reply(), 1);
     test.start(ID, Value::Null);
     test.run();
     test.deploy(json!([[once("send", &["Ship"])]]));
-    let retry = RetryRequest::default().name(NAME.into()).id(ID.into()).upgrade(true);
-    assert!(test.workflows.call(retry).unwrap_err().is(&UNSAFE_RETRY));
+    assert!(test.retry_upgraded().unwrap_err().is(&UNSAFE_RETRY));
     test.deploy(json!([[with(once("ship", &["Ship"]), "caught", true)]]));
     assert_eq!(upgrade(&test, all()), ["run failed 3"]);
     assert_eq!(test.retry(false).unwrap().status, "completed");
@@ -94,7 +81,7 @@ fn a_failed_run_is_checked_too_and_its_new_code_may_handle_the_failure() {
 #[test]
 fn the_retry_of_a_parent_checks_its_child_after_a_rollback() {
     let test = Test::empty();
-    adopt(&test, json!([[step("charge", &[])]]));
+    test.workflows.call(deploy(json!([[step("charge", &[])]])).scopes(vec!["workflow:Start".into()])).unwrap();
     test.deploy(json!([[step("pay", &[])], [step(&"x".repeat(200), &[])]]));
     let child = json!({"kind": "child", "name": "c", "child": {"workflow": NAME, "id": "child"}});
     test.start(ID, json!({"stages": [[child]]}));
@@ -108,60 +95,14 @@ fn the_retry_of_a_parent_checks_its_child_after_a_rollback() {
 }
 
 #[test]
-fn a_waiting_run_keeps_its_version_when_pinning_is_turned_on() {
-    for has_job_run in [false, true] {
-        let test = waiting(script("charge", "v1"), 2026);
-        test.deploy(with_option_pinned(script("charge", "v2")));
-        if has_job_run {
-            test.run();
-        }
-        (3..10).for_each(|version| test.deploy(with_option_pinned(script("pay", &format!("v{version}")))));
-        assert_eq!(finish(&test), "completed: charge v1");
-        test.deploy(json!([]));
-        let rollback = RollbackRequest::default().name(NAME.into()).version(1);
-        assert!(test.workflows.call(rollback).unwrap_err().is(&VERSION_NOT_FOUND));
-    }
-}
-
-#[test]
-fn an_adoption_names_the_runs_whose_version_is_gone_and_checks_them_when_they_wake() {
-    for (first, expected) in [("charge", "completed: charge new"), ("pay", "failed: charge")] {
-        let test = waiting(script("charge", "v1"), 2026);
-        (2..8).for_each(|version| test.deploy(script("charge", &format!("v{version}"))));
-        assert!(adopt(&test, script(first, "new")).warnings[0].contains("no longer exist: run."));
-        assert_eq!(test.run().status, "running");
-        assert_eq!(finish(&test), expected);
-    }
-}
-
-#[test]
 fn a_run_of_a_deleted_workflow_continues_by_itself_only_with_the_same_script() {
     for (last, expected) in [("v1", "completed: charge v1"), ("v2", "failed: charge")] {
-        let test = waiting(script("charge", "v1"), 2027);
+        let test = waiting(script("charge", "v1"));
         test.workflows.call(DeleteWorkflowRequest::default().name(NAME.into())).unwrap();
         test.advance(SECOND);
-        adopt(&test, script("charge", last));
+        test.deploy(script("charge", last));
         assert_eq!(finish(&test), expected);
         test.workflows.call(RetryAllRequest::default().name(NAME.into())).unwrap();
         assert_eq!(test.run().result.0, json!(["charge", true, last]));
-    }
-}
-
-#[test]
-fn a_run_of_the_edition_stays_pinned_on_code_without_it() {
-    let test = waiting(script("charge", "v1"), 2027);
-    test.workflows.call(deploy(script("charge", "v2")).edition(2026)).unwrap();
-    assert_eq!(upgrade(&test, all()), ["run running 2"]);
-    test.deploy(script("pay", "v3"));
-    assert_eq!(finish(&test), "completed: charge v2");
-}
-
-#[test]
-fn upgrades_and_remedies_are_refused_before_format_7() {
-    let test = waiting(script("charge", "v1"), 2026);
-    test.workflows.set_format(Format::V6);
-    let retry = RetryRequest::default().name(NAME.into()).id(ID.into()).afresh(true);
-    for error in [test.workflows.call(all()).err(), test.workflows.call(retry).err()] {
-        assert_eq!(error.unwrap().reason, "upgrade_pending");
     }
 }

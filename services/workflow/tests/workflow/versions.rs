@@ -7,8 +7,8 @@ fn broken() -> Value {
     step(&"x".repeat(200), &[])
 }
 
-fn pinned(last: Value) -> Value {
-    json!([[with(wait("go", None), "is_pinned", true)], [last]])
+fn after_wait(last: Value) -> Value {
+    json!([[wait("go", None)], [last]])
 }
 
 impl Test {
@@ -25,6 +25,7 @@ fn the_runs_that_a_deploy_failed_keep_their_signals_and_are_retried_together() {
     test.start("failed before", json!({"stages": [[broken()]]}));
     test.deploy(json!([[broken()]]));
     test.start("new", Value::Null);
+    test.workflows.call(UpgradeRequest::default().name(NAME.into()).id(ID.into()).force(true)).unwrap();
     for n in 1..=2 {
         test.signal("item", json!(n)).unwrap();
         assert_eq!(test.run().status, "failed");
@@ -65,8 +66,8 @@ fn a_rollback_needs_the_scopes_of_its_version_and_of_the_topic() {
 
 #[test]
 fn a_version_is_kept_as_long_as_a_pinned_run_needs_it() {
-    let test = Test::started(pinned(step("v1", &[])));
-    (2..10).for_each(|version| test.deploy(pinned(step(&format!("v{version}"), &[]))));
+    let test = Test::started(after_wait(step("v1", &[])));
+    (2..10).for_each(|version| test.deploy(after_wait(step(&format!("v{version}"), &[]))));
     test.signal("go", Value::Null).unwrap();
     assert_eq!((test.run().result.0, test.run().version), (json!([true, "v1"]), 1));
     test.deploy(json!([]));
@@ -75,12 +76,12 @@ fn a_version_is_kept_as_long_as_a_pinned_run_needs_it() {
 
 #[test]
 fn a_retry_moves_a_pinned_run_only_on_request_or_after_a_rollback() {
-    let test = Test::started(pinned(broken()));
+    let test = Test::started(after_wait(broken()));
     test.signal("go", Value::Null).unwrap();
-    test.deploy(pinned(step("v2", &[])));
+    test.deploy(after_wait(step("v2", &[])));
     assert_eq!(test.retry(false).unwrap().status, "failed");
-    test.deploy(pinned(broken()));
-    test.workflows.call(RetryRequest::default().name(NAME.into()).id(ID.into()).upgrade(true)).unwrap();
+    test.deploy(after_wait(broken()));
+    test.retry_upgraded().unwrap();
     assert_eq!(test.run().version, 3);
     test.roll_back(0, "admin").unwrap();
     test.retry(false).unwrap();
@@ -89,15 +90,8 @@ fn a_retry_moves_a_pinned_run_only_on_request_or_after_a_rollback() {
 
 #[test]
 fn a_restart_moves_a_pinned_run_to_the_version_in_use() {
-    let test = Test::started(pinned(json!({"name": "restart", "restart": {}})));
-    test.deploy(pinned(step("v2", &[])));
+    let test = Test::started(after_wait(json!({"name": "restart", "restart": {}})));
+    test.deploy(after_wait(step("v2", &[])));
     test.signal("go", Value::Null).unwrap();
     assert_eq!((test.run().restarts, test.run().version), (1, 2));
-}
-
-#[test]
-fn pinning_is_refused_before_format_6() {
-    let test = Test::empty();
-    test.actors.set_format(Format::V5);
-    assert_eq!(test.workflows.call(deploy(pinned(broken()))).unwrap_err().reason, "upgrade_pending");
 }

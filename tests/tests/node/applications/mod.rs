@@ -91,8 +91,8 @@ fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
 }
 
 #[test]
-fn the_edition_applies_to_code_pages_and_databases() -> Result<()> {
-    check_passes(&path("tests/tests/node/applications/edition"), 1)
+fn a_test_refuses_the_requests_that_a_node_refuses() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/refusals"), 1)
 }
 
 #[test]
@@ -102,13 +102,8 @@ fn runs_keep_their_decisions_under_every_kind_of_edit() -> Result<()> {
 }
 
 #[test]
-fn workflows_act_like_ordinary_promises_in_a_sample_of_orders() -> Result<()> {
+fn workflows_follow_the_rules_of_the_manual_in_a_sample_of_orders() -> Result<()> {
     tests::applications::check_model_of_workflows(&[])
-}
-
-#[test]
-fn workflows_follow_the_rules_of_the_edition_in_a_sample_of_orders() -> Result<()> {
-    tests::applications::check_model_of_workflows(&["--edition", "2027"])
 }
 
 #[test]

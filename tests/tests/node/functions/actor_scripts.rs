@@ -99,21 +99,21 @@ async fn an_actor_ends_itself_and_a_class_keeps_its_own_method_clear() -> Result
     export class Own extends Cart { clear() { this.state.items = [] } }";
     let node = node().await?;
     let http = node.caller();
+    // Stored scripts may call the static method.
     let released = "export class Old {
       state = 1;
-      run(op) { this.state++; this[op]?.(); return op in this }
+      add() { this.state++ }
       end() { Actor.clear(this) }
       read() { return this.state }
     }";
-    for request in [json!({"source": source, "edition": 2027}), json!({"source": released})] {
+    for request in [json!({"source": source}), json!({"source": released})] {
         http.call_compiled("/v1/actor/Deploy", request).await?.done()?;
     }
-    let dispatch = json!({"class": "Old", "key": "a", "method": "run", "args": "clear"});
-    assert_eq!(http.call_compiled("/v1/actor/Call", dispatch).await?.done()?["result"], false);
     let call = async |class: &str, method: &str| {
         let request = json!({"class": class, "key": "a", "method": method, "args": "tea"});
         http.call_compiled("/v1/actor/Call", request).await?.json()
     };
+    call("Old", "add").await?;
     assert_eq!(call("Old", "read").await?["result"], 2);
     call("Old", "end").await?;
     assert_eq!(call("Old", "read").await?["result"], 1);

@@ -25,16 +25,14 @@ export const saga = workflow(async (flow, { url, isLast }) => {
   const undo = [];
   try {
     const receipt = await flow.step("charge", () => fetch(url).then((response) => response.text()));
-    undo.push(() => flow.step("refund", () => receipt));
+    undo.push(() => flow.step("refund", () => receipt, { cancellable: false }));
     if (!isLast) await flow.step("ship", () => {});
   } catch (error) {
     for (const step of undo) await step();
     throw error;
   } finally {
-    await flow.step("release", () => {});
+    await flow.step("release", () => {}, { cancellable: false });
   }
 });
 
-const approval = (flow) => flow.waitFor("go").then(() => "first version");
-export const pinned = workflow(approval, { pinned: true });
-export const unpinned = workflow(approval);
+export const approval = workflow((flow) => flow.waitFor("go").then(() => "first version"));

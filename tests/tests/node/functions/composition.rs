@@ -22,7 +22,7 @@ async fn runs_compose_and_survive_a_bad_deploy() -> Result<()> {
         .await
     };
     http.call_compiled("/v1/workflow/Deploy", json!({ "source": SOURCE })).await?.done()?;
-    for name in ["family", "collector", "pinned", "unpinned"] {
+    for name in ["family", "collector", "approval"] {
         call("Start", name, json!({})).await?;
     }
     assert_eq!(ended("family").await?["result"], json!([[2, 4, 6], true, "child_failed", true]));
@@ -53,15 +53,16 @@ async fn runs_compose_and_survive_a_bad_deploy() -> Result<()> {
 
     let broken = SOURCE.replace("\"first version\"", "misspelt");
     http.call_compiled("/v1/workflow/Deploy", json!({ "source": broken })).await?.done()?;
-    for name in ["pinned", "unpinned"] {
-        call("Signal", name, json!({ "signal": "go" })).await?;
-    }
-    assert_eq!(ended("pinned").await?["result"], "first version");
-    assert_eq!(ended("unpinned").await?["status"], "failed");
-    call("Signal", "unpinned", json!({ "signal": "later" })).await?;
-    http.call("/v1/workflow/Rollback", &json!({ "name": "unpinned" })).await?.done()?;
-    http.call("/v1/workflow/RetryAll", &json!({ "name": "unpinned", "version": 2 })).await?.done()?;
-    let run = ended("unpinned").await?;
+    call("Signal", "approval", json!({ "signal": "go" })).await?;
+    assert_eq!(ended("approval").await?["result"], "first version");
+    call("Delete", "approval", json!({})).await?;
+    call("Start", "approval", json!({})).await?;
+    call("Signal", "approval", json!({ "signal": "go" })).await?;
+    assert_eq!(ended("approval").await?["status"], "failed");
+    call("Signal", "approval", json!({ "signal": "later" })).await?;
+    http.call("/v1/workflow/Rollback", &json!({ "name": "approval" })).await?.done()?;
+    http.call("/v1/workflow/RetryAll", &json!({ "name": "approval", "version": 2 })).await?.done()?;
+    let run = ended("approval").await?;
     assert_eq!(json!([run["result"], run["signals"]]), json!(["first version", ["later"]]));
     node.check_no_panic()
 }

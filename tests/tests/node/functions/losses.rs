@@ -1,11 +1,11 @@
-//! Tests that code of edition 2027 fails where that of edition 2026 loses a value or work.
+//! Tests that code fails instead of losing a value or work.
 
 use super::{TIMEOUT, assert_error, node};
 use anyhow::Result;
 use serde_json::{Value, json};
 use tests::wait;
 
-/// The bodies of methods, each with a part of its error under the edition.
+/// The bodies of methods, each with a part of its error.
 const METHODS: &[(&str, Option<&str>)] = &[
     ("this.state.until = new Date()", Some("the field until of the state holds a Date")),
     ("this.state.all = [new URL('http://localhost')]", Some("an instance of URL")),
@@ -40,7 +40,7 @@ fn switch(cases: &[(&str, Option<&str>)]) -> String {
 }
 
 #[tokio::test]
-async fn a_message_that_would_lose_something_fails_only_under_the_edition() -> Result<()> {
+async fn a_message_that_would_lose_something_fails() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let source = "export class Box {
@@ -48,27 +48,24 @@ async fn a_message_that_would_lose_something_fails_only_under_the_edition() -> R
       count() { return this.state.count }
       async run(number) { this.state.count++; SWITCH }
     }";
-    for edition in [2026, 2027] {
-        let request = json!({"source": source.replace("SWITCH", &switch(METHODS)), "edition": edition});
-        http.call_compiled("/v1/actor/Deploy", request).await?.done()?;
-        for (number, (body, error)) in METHODS.iter().enumerate() {
-            let call = async |method: &str| {
-                let request =
-                    json!({"class": "Box", "key": format!("{edition}-{number}"), "method": method, "args": number});
-                http.call_compiled("/v1/actor/Call", request).await?.json()
-            };
-            let (reply, error) = (call("run").await?, error.filter(|_| edition == 2027));
-            if let Some(error) = error {
-                assert_error(&reply, "actor_failed", error);
-            }
-            assert_eq!(call("count").await?["result"], i32::from(error.is_none()), "{body}: {reply}");
+    let request = json!({"source": source.replace("SWITCH", &switch(METHODS))});
+    http.call_compiled("/v1/actor/Deploy", request).await?.done()?;
+    for (number, (body, error)) in METHODS.iter().enumerate() {
+        let call = async |method: &str| {
+            let request = json!({"class": "Box", "key": number.to_string(), "method": method, "args": number});
+            http.call_compiled("/v1/actor/Call", request).await?.json()
+        };
+        let reply = call("run").await?;
+        if let Some(error) = error {
+            assert_error(&reply, "actor_failed", error);
         }
+        assert_eq!(call("count").await?["result"], i32::from(error.is_none()), "{body}: {reply}");
     }
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_deploy_under_the_edition_refuses_the_losses_that_it_can_see() -> Result<()> {
+async fn a_deploy_refuses_the_losses_that_it_can_see() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let class = "export class A { static version = 2; state = { n: Number(this.key) }; upgrade() {} }";
@@ -78,44 +75,60 @@ async fn a_deploy_under_the_edition_refuses_the_losses_that_it_can_see() -> Resu
         ("actor", class, "export class A { state = { at: new Date() } }", "initial state of A holds a Date"),
         ("workflow", workflow, "const now = Date.now(); export const a = workflow(() => now)", "top level"),
     ] {
-        let deploy = async |source: &str, edition: i32| {
-            http.call_compiled(&format!("/v1/{service}/Deploy"), json!({"source": source, "edition": edition})).await
-        };
-        deploy(bad, 2026).await?.done()?;
-        assert_error(&deploy(bad, 2027).await?.json()?, "bad_code", error);
-        deploy(good, 2027).await?.done()?;
-        assert_error(&deploy(bad, 0).await?.json()?, "bad_code", error);
+        let deploy =
+            async |source: &str| http.call_compiled(&format!("/v1/{service}/Deploy"), json!({"source": source})).await;
+        assert_error(&deploy(bad).await?.json()?, "bad_code", error);
+        deploy(good).await?.done()?;
     }
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_date_fails_a_run_only_under_the_edition() -> Result<()> {
+async fn a_date_fails_a_run_and_no_catch_pays_again() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    let source = "export const dated = workflow((flow, input) => {
-      if (input === 'step') return flow.step('now', () => new Date());
-      if (input === 'restart') return flow.restart(new Date());
+    let source = "export const dated = workflow(async (flow, input) => {
+      const pay = (reference) => commons.wallet.credit({ id: flow.id, amount: 1, reference });
+      try {
+        if (input === 'child') return await flow.child('child', 'dated', 'step', { id: 'inner' });
+        if (input === 'restart') return await flow.restart(new Date());
+        await flow.step('pay', () => pay('first').then(() => new Date()));
+      } catch {
+        await flow.step('pay again', () => pay('second'));
+      }
     })";
-    for (edition, expected) in [(2026, "completed"), (2027, "failed")] {
-        http.call_compiled("/v1/workflow/Deploy", json!({"source": source, "edition": edition})).await?.done()?;
-        for input in ["step", "restart"] {
-            let id = format!("{input}-{edition}");
-            http.call("/v1/workflow/Start", &json!({"name": "dated", "id": id, "input": input})).await?.done()?;
-            let ended = async || {
-                let run = http.call("/v1/workflow/Status", &json!({"name": "dated", "id": id})).await?.done()?;
-                Ok(Some(run).filter(|run| run["status"] != "running"))
-            };
-            let run: Value = wait::until("the run's end", TIMEOUT, ended).await?;
-            assert_eq!(run["status"], expected, "{run}");
-            assert_eq!(run["error"].to_string().contains("holds a Date"), edition == 2027, "{run}");
-        }
+    let deploy =
+        async |source: &str| http.call_compiled("/v1/workflow/Deploy", json!({"source": source})).await?.done();
+    let ended = async |id: &str| -> Result<Value> {
+        let status = async || {
+            let run = http.call("/v1/workflow/Status", &json!({"name": "dated", "id": id})).await?.done()?;
+            Ok(Some(run).filter(|run| run["status"] != "running"))
+        };
+        wait::until("the run's end", TIMEOUT, status).await
+    };
+    let balance = async |id: &str| -> Result<Value> {
+        Ok(http.call("/v1/wallet/Balance", &json!({"id": id})).await?.done()?["balance"].take())
+    };
+    deploy(source).await?;
+    for id in ["step", "restart", "child", "inner"] {
+        http.call("/v1/wallet/Create", &json!({"id": id})).await?.done()?;
     }
+    for (id, paid) in [("step", "1"), ("restart", "0"), ("child", "0")] {
+        http.call("/v1/workflow/Start", &json!({"name": "dated", "id": id, "input": id})).await?.done()?;
+        let run = ended(id).await?;
+        assert!(run["status"] == "failed" && run["error"].to_string().contains("holds a Date"), "{run}");
+        assert_eq!(balance(id).await?, paid, "{run}");
+    }
+    assert_eq!(balance("inner").await?, "1");
+
+    deploy(&source.replace("() => new Date()", "() => Date.now()")).await?;
+    http.call("/v1/workflow/Retry", &json!({"name": "dated", "id": "step", "upgrade": true})).await?.done()?;
+    assert_eq!(json!([ended("step").await?["status"], balance("step").await?]), json!(["completed", "1"]));
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn lost_work_and_guessable_keys_fail_a_function_only_under_the_edition() -> Result<()> {
+async fn lost_work_and_guessable_keys_fail_a_function() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let source = "export default { async fetch(request, env, context) {
@@ -123,44 +136,24 @@ async fn lost_work_and_guessable_keys_fail_a_function_only_under_the_edition() -
       SWITCH
       return Response.json({ done: true });
     } }";
-    for (name, edition) in [("old", 2026), ("new", 2027)] {
-        http.deploy(name, &source.replace("SWITCH", &switch(HANDLERS)), json!({"edition": edition})).await?;
-        for (number, (body, error)) in HANDLERS.iter().enumerate() {
-            let reply = http.invoke(name, json!({"number": number})).await?;
-            match error.filter(|_| edition == 2027) {
-                Some(error) => assert_error(&reply, "function_failed", error),
-                None => assert_eq!(reply["done"], true, "{body}: {reply}"),
-            }
-        }
-        let visitor = tests::http::Http::new(http.at, None);
-        for (key, header, is_unsafe) in [
-            ("order-17", "Authorization", true),
-            ("order-17", "X-Note", false),
-            ("order-6f1c1a52-3d0e-4b8f-9c57-0d4e2b7a9f13", "Authorization", false),
-        ] {
-            let headers = [("Idempotency-Key", key), (header, "Bearer one")];
-            let reply = visitor.send("POST", &format!("/fn/{name}"), &headers, b"{}").await?;
-            let expected = if is_unsafe && edition == 2027 { (400, Some("guessable_key")) } else { (200, None) };
-            assert_eq!((reply.code, reply.json()?["reason"].as_str()), expected, "{key} {header}");
+    http.deploy("lossy", &source.replace("SWITCH", &switch(HANDLERS)), json!({})).await?;
+    for (number, (body, error)) in HANDLERS.iter().enumerate() {
+        let reply = http.invoke("lossy", json!({"number": number})).await?;
+        match error {
+            Some(error) => assert_error(&reply, "function_failed", error),
+            None => assert_eq!(reply["done"], true, "{body}: {reply}"),
         }
     }
-    node.check_no_panic()
-}
-
-#[tokio::test]
-async fn a_call_that_paid_before_the_edition_finishes_under_its_guessable_key() -> Result<()> {
-    let node = node().await?;
-    let http = node.caller();
-    let source = "export default async () => {
-      const credited = await commons.wallet.credit({ amount: 1, reference: 'r' });
-      if (!process.env.FIXED) throw new Error('broken');
-      return credited;
-    }";
-    http.deploy("pay", source, json!({})).await?;
-    let headers = [("Idempotency-Key", "order-17"), ("X-Session", "one")];
-    assert_eq!(http.send("POST", "/fn/pay", &headers, b"{}").await?.code, 500);
-    let update = json!({"name": "pay", "edition": 2027, "env_vars": {"FIXED": "yes"}});
-    http.call("/v1/function/Update", &update).await?.done()?;
-    assert_eq!(http.send("POST", "/fn/pay", &headers, b"{}").await?.done()?["balance"], "1");
+    let visitor = tests::http::Http::new(http.at, None);
+    for (key, header, is_unsafe) in [
+        ("order-17", "Authorization", true),
+        ("order-17", "X-Note", false),
+        ("order-6f1c1a52-3d0e-4b8f-9c57-0d4e2b7a9f13", "Authorization", false),
+    ] {
+        let headers = [("Idempotency-Key", key), (header, "Bearer one")];
+        let reply = visitor.send("POST", "/fn/lossy", &headers, b"{}").await?;
+        let expected = if is_unsafe { (400, Some("guessable_key")) } else { (200, None) };
+        assert_eq!((reply.code, reply.json()?["reason"].as_str()), expected, "{key} {header}");
+    }
     node.check_no_panic()
 }

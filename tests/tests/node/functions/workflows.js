@@ -10,7 +10,7 @@ const ignore = () => {};
 export const values = workflow(async (flow, input) => [
   input,
   await flow.step("nothing", ignore),
-  await flow.step("date", () => new Date(0)),
+  await flow.step("date", () => new Date(0).toISOString()),
   await flow.step("response", () => new Response("", { status: 201 })),
   await flow.waitFor("given"),
   await flow.waitFor("given"),

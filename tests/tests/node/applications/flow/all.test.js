@@ -74,28 +74,6 @@ export const aFailedRunUndoesAtItsRetry = test(async (t) => {
   t.equal((await run.retry()).shown, "cancelled, charge completed, ship cancelled, refund completed");
 });
 
-export const aSecondUndoThrowsAgainIn2026 = test(async (t) => {
-  const source = 'export const old = workflow(async (flow) => { await flow.waitFor("a").catch(() => {}); await flow.waitFor("b"); })';
-  await t.owner.workflow.deploy({ source });
-  const run = await start(t, "1", "old");
-  t.equal((await run.cancel(true)).shown, "running, a cancelled, b waiting");
-  t.equal((await run.cancel(true)).shown, "cancelled, a cancelled, b cancelled");
-  includes(t, (await run.status()).warnings, '"b"');
-});
-
-export const aSecondUndoLetsTheFirstFinishIn2026 = test(async (t) => {
-  const source = `export const old = workflow((flow) => flow.waitFor("a").finally(async () => {
-    await (flow.id === "sleep" ? flow.sleep("4h") : flow.waitFor("b", { timeout: "4h" }));
-    await flow.step("refund", () => 1);
-  }))`;
-  await t.owner.workflow.deploy({ source });
-  for (const [id, shown] of Object.entries({ sleep: "4h completed", wait: "b timed_out" })) {
-    const run = await start(t, id, "old");
-    await run.cancel(true);
-    t.equal((await run.cancel(true)).shown, `cancelled, a cancelled, ${shown}, refund completed`);
-  }
-});
-
 export const onlyATimerWithAnEffectFailsItsStep = test(async (t) => {
   const { status, warnings } = await (await start(t, "timeouts")).status();
   t.equal([status, warnings], ["completed", []]);
@@ -119,11 +97,12 @@ export const aSecondWaitForAnOpenSignalFails = test(async (t) => {
   }
 });
 
-export const aListReplacesAWaitIn2026 = test(async (t) => {
+export const aListReplacesAWaitInAForcedUpgrade = test(async (t) => {
   const deploy = (signals) => t.owner.workflow.deploy({ source: `export const old = workflow((flow) => flow.waitFor(${signals}))` });
   await deploy('"a"');
   const run = await start(t, "1", "old");
   await deploy('["a", "b"]');
+  await t.owner.workflow.upgrade({ name: "old", force: true });
   t.equal((await run.signal("wake", "a")).result, { signal: "a", value: "A" });
   includes(t, JSON.stringify(await t.owner.workflow.logs({ name: "old" })), "without using these signals");
 });
@@ -141,34 +120,4 @@ export const unawaitedFailuresFailTheRun = test(async (t) => {
   const { shown, result, warnings } = await (await start(t, "chained")).status();
   t.equal([shown, result], ["completed, first completed", []]);
   includes(t, warnings, '"second" did not begin');
-});
-
-/** A script that returns the modules of the prelude which have called built-in functions during its replay. */
-const TRACER = `
-  const modules = new Set();
-  let isTracing = false;
-  for (const owner of [Object, Array.prototype, Map.prototype, Set.prototype, WeakMap.prototype]) {
-    for (const name of ["assign", "entries", "setPrototypeOf", "map", "filter", "get", "set", "add"].filter((name) => owner[name])) {
-      const real = owner[name];
-      owner[name] = function (...args) {
-        if (!isTracing) {
-          isTracing = true;
-          for (const file of new Error().stack.match(/\\w+\\.js/g) ?? []) modules.add(file);
-          isTracing = false;
-        }
-        return real.apply(this, args);
-      };
-    }
-  }
-  export const traced = workflow(async (flow) => {
-    await Promise.race([flow.waitFor("a").then(Date.now), flow.sleep(1).then(Math.random)]);
-    await flow.step("work", () => 1);
-    return ["changes.js", "races.js"].filter((file) => modules.has(file));
-  });`;
-
-export const only2026ExecutesTheGuesses = test(async (t) => {
-  for (const [edition, modules] of [[2026, ["changes.js", "races.js"]], [2027, []]]) {
-    await t.owner.workflow.deploy({ source: TRACER, edition });
-    t.equal((await (await start(t, String(edition), "traced")).status()).result, modules);
-  }
 });

@@ -149,14 +149,14 @@ export async function theRefusedCallOfAnActorCanSucceedInAReplay(t) {
 }
 
 /** @param {Test} t */
-export async function aTriggerOfAnyEditionStopsWhenARetryWouldOnlyRepeatItsRequest(t) {
+export async function aTriggerStopsWhenARetryWouldOnlyRepeatItsRequest(t) {
   const depot = await open(t);
   const source = `export default async () => {
     const { ok } = await fetch("https://depot.example/", { method: "POST", body: "tea" });
     await commons.wallet.credit({ amount: ok ? 1 : 2, reference: "points" });
     if (!ok) throw new Error("the depot is down");
   }`;
-  await t.owner.function.deploy({ name: "points", runtime: "js", source, topic: "orders", backoff_ms: 60_000, edition: 2026 });
+  await t.owner.function.deploy({ name: "points", runtime: "js", source, topic: "orders", backoff_ms: 60_000 });
   await publish(t, "", "tea");
   await t.advance("30s");
   depot.down = [];

@@ -1,4 +1,4 @@
-//! Steps, triggers and the calls of actors during a long outage, under edition 2027.
+//! Steps, triggers and the calls of actors during a long outage.
 
 use anyhow::{Result, ensure};
 use tests::applications::{path, run};

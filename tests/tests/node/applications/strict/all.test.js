@@ -50,9 +50,8 @@ export async function expected(t) {
 }
 
 export async function forgotten(t) {
-  t.equal(await (await start(t, "careless")).result(), null);
-  const source = (version) => `export class Old { static version = ${version}; state = 1; read() {} }`;
-  for (const version of [1, 2]) await t.owner.actor.deploy({ source: source(version) }).then(() => t.owner.actor("Old", "a").read());
+  await start(t, "careless");
+  await t.advance("2h");
 }
 
 export async function absent(t) {
@@ -80,10 +79,11 @@ export async function handled(t) {
 
 export async function values(t) {
   const [cart, exact] = ["Cart", "ExactCart"].map((name) => t.owner.actor(name, "a"));
-  t.equal([await cart.redeem(), await cart.redeem(), await exact.redeem(), await exact.redeem()], ["WELCOME", "WELCOME", "WELCOME", null]);
+  await t.rejects(cart.redeem(), "actor_failed");
+  t.equal([await exact.redeem(), await exact.redeem()], ["WELCOME", null]);
   for (const version of [1, 2]) {
     for (const key of ["a", "b"]) await t.owner.actor("Cart", key).touch();
-    t.equal((await t.owner.actor.logs({ class: "Cart" })).logs.match(/the field ends/g).length, version, "log lines");
+    t.equal((await t.owner.actor.logs({ class: "Cart" })).logs.match(/the field note/g).length, version, "log lines");
     await t.owner.actor.deploy({ class: "Cart", source: `${(await t.owner.actor.describe({ class: "Cart" })).source}\n` });
   }
 
@@ -92,5 +92,5 @@ export async function values(t) {
   t.equal(settled[0].reason, { name: "RangeError", message: "no", code: "declined", cause: { name: "Error", message: "why" } });
   await t.owner.workflow.start({ name: "order", input: "values" });
   await t.settle();
-  t.equal((await t.owner.workflow.logs({ name: "order" })).logs.match(/the field at/g).length, 1, "log lines");
+  t.equal((await t.owner.workflow.logs({ name: "order" })).logs.match(/the field cut/g).length, 1, "log lines");
 }

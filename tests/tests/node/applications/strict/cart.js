@@ -1,6 +1,5 @@
 export class Cart {
   state = { coupon: "WELCOME" };
-  count = 0;
   limits = { items: 3 };
   #visits = 0;
   #currency;
@@ -16,8 +15,8 @@ export class Cart {
   }
 
   touch() {
-    this.state.ends = new Date(0);
-    return [++this.count, ++this.#visits, this.#currency];
+    this.state.note = "😀".slice(0, 1);
+    return [++this.#visits, this.#currency];
   }
 
   misspell() {

@@ -67,8 +67,8 @@ fn failed_runs_and_dead_letters_are_reported_and_fail_a_strict_test() -> Result<
 }
 
 #[test]
-fn an_unawaited_failure_and_a_missing_upgrade_are_reported() -> Result<()> {
-    check_warns("forgotten", "--seeds 1", &["no mail", "no upgrade method"])
+fn an_unawaited_failure_is_reported() -> Result<()> {
+    check_warns("forgotten", "--seeds 1", &["no mail"])
 }
 
 #[test]
@@ -80,7 +80,5 @@ fn a_test_can_expect_or_handle_a_failure() -> Result<()> {
 
 #[test]
 fn what_storing_changes_is_shown_and_is_logged_once_for_each_version() -> Result<()> {
-    let fields =
-        ["field coupon", "field ends", "this.count", "this.#visits", "field at", "field bytes", "#cents", "field cut"];
-    check_warns("values", "--strict --seeds 1", &fields)
+    check_warns("values", "--strict --seeds 1", &["field note", "this.#visits", "field cut"])
 }

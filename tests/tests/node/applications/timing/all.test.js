@@ -2,16 +2,11 @@ const results = {
   lostInTime: "yes",
   lostTooLate: null,
   allAgain: ["yes"],
-  lostWait: "yes",
-  lostAll: "yes",
-  lostRace: "yes",
   failedInTime: "yes",
   failedTooLate: null,
   failedRace: "slept",
-  takenByAnother: ["yes", null],
   handlersInAll: ["yes"],
   handlerOfLostWait: "opened",
-  manyLayers: "yes",
   hoursWaited: 2,
 };
 
@@ -25,7 +20,8 @@ export async function aSignalAfterTwoHours(t) {
   await t.advance("6h");
   for (const id of ids) {
     const { status, result, warnings } = await workflow.status({ name, id });
-    t.equal([status, result, warnings], ["completed", results[id], []], id);
+    const unused = [null, "slept"].includes(results[id]) ? ['the run ended without using these signals: "a"'] : [];
+    t.equal([status, result, warnings], ["completed", results[id], unused], id);
   }
 }
 
@@ -37,12 +33,10 @@ export async function aStepReadsTheRealClock(t) {
 }
 
 export async function theRealClockOutsideAStepGetsAWarning(t) {
-  for (const [name, top, inside] of [["top", "Date.now()", "0"], ["inside", "0", "performance.now()"]]) {
-    await t.owner.workflow.deploy({ source: `const a = ${top}; export const ${name} = workflow(() => a + ${inside})` });
-    await t.owner.workflow(name, "1").start();
-    const { warnings } = await t.owner.workflow.status({ name, id: "1" });
-    t.ok(warnings[0]?.includes("Each replay gets other values"), name);
-  }
+  await t.owner.workflow.deploy({ source: "export const inside = workflow(() => performance.now())" });
+  await t.owner.workflow("inside", "1").start();
+  const { warnings } = await t.owner.workflow.status({ name: "inside", id: "1" });
+  t.ok(warnings[0]?.includes("Each replay gets other values"), String(warnings));
 }
 
 export async function timersFireInOrder(t) {

@@ -12,11 +12,6 @@ const awaitedAgain = (make) => async (flow) => {
   return promise;
 };
 
-const waitedAnew = (make) => async (flow) => {
-  await lose(flow, make(flow));
-  return flow.waitFor("a", { timeout: "1h" });
-};
-
 /** Fails the run until it is retried after two hours, while a promise is open. */
 const interrupted = (make) => async (flow) => {
   const [promise, from] = [make(flow), Date.now() + 7_200_000];
@@ -28,17 +23,9 @@ const kinds = {
   lostInTime: awaitedAgain((flow) => flow.waitFor("a", { timeout: "5h" })),
   lostTooLate: awaitedAgain((flow) => flow.waitFor("a", { timeout: "90m" })),
   allAgain: awaitedAgain((flow) => Promise.all([flow.waitFor("a")])),
-  lostWait: waitedAnew((flow) => flow.waitFor("a", { timeout: "5h" })),
-  lostAll: waitedAnew((flow) => Promise.all([flow.waitFor("a"), flow.waitFor("b")])),
-  lostRace: waitedAnew((flow) => Promise.race([flow.waitFor("a"), flow.waitFor("b")])),
   failedInTime: interrupted((flow) => flow.waitFor("a", { timeout: "150m" })),
   failedTooLate: interrupted((flow) => flow.waitFor("a", { timeout: "1h" })),
   failedRace: interrupted((flow) => Promise.race([flow.waitFor("a"), flow.sleep("1h").then(() => "slept")])),
-  async takenByAnother(flow) {
-    const first = flow.waitFor("a", { timeout: "5h" });
-    await lose(flow, first);
-    return [await flow.waitFor("a"), await first];
-  },
   async handlersInAll(flow) {
     const votes = [];
     await lose(flow, Promise.all(["a", "b"].map((name) => flow.waitFor(name).then((vote) => votes.push(vote)))));
@@ -48,11 +35,6 @@ const kinds = {
     await new Promise((open) => lose(flow, flow.waitFor("a", { timeout: "5h" }).then(open)));
     return "opened";
   },
-  manyLayers: waitedAnew((flow) => {
-    let layer = [flow.waitFor("a")];
-    for (let depth = 0; depth < 50; depth++) layer = [Promise.all(layer), Promise.all(layer)];
-    return Promise.all(layer);
-  }),
   async hoursWaited(flow) {
     const began = Date.now();
     await flow.waitFor("a");

@@ -1,4 +1,4 @@
-// A simulated cluster must refuse what a real one refuses under edition 2027.
+// A simulated cluster must refuse what a real one refuses.
 
 export default (t) => t.withoutFaults(async () => {
   const relay = async (...call) => (await t.owner.function.call({ name: "relay", request: { call } })).response;
