@@ -1,7 +1,7 @@
 //! Authenticates callers. A caller has the cluster token (P23), a token of an account or a user's access token. In dev
 //! mode, a caller on loopback needs no token (P21).
 
-use super::api::{STORAGE_QUOTA, Token};
+use super::api::{IssuedToken, STORAGE_QUOTA};
 use super::caller::{Caller, Guest, Proof, ROOT};
 use super::end_users::UserProof;
 use super::end_users::limits::Limits;
@@ -15,7 +15,6 @@ use super::trust::{LOOKUP_TIMEOUT, TRUSTED};
 use super::workers::{WorkerAccess, is_about_workers};
 use super::{ask, scope, secret, storage};
 use crate::log_throttle::LogThrottle;
-use crate::status::Status;
 use actors::call::Dispatch;
 use ipnet::IpNet;
 use sdk::EndUser;
@@ -26,8 +25,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
-use wire::error::reasons::UPGRADE_PENDING;
-use wire::{Error, Format, installation};
+use wire::{Error, installation};
 
 /// How often an account can be deleted and restored before its first public links stop working.
 const SUCCESSORS_MAX: usize = 16;
@@ -80,13 +78,7 @@ impl Access {
 
     /// Also accepts the tokens of accounts, which are looked up by calling the `account` service through `inside`.
     pub fn with_accounts(self, inside: Arc<dyn Dispatch>) -> Access {
-        Access { tenants: Some(Tenants::new(inside, None)), ..self }
-    }
-
-    /// Like [`Access::with_accounts`]. Once `status` reports format 4, it also reads which tokens are in strict mode,
-    /// in which unknown request fields are refused.
-    pub(crate) fn with_registry(self, inside: Arc<dyn Dispatch>, status: Arc<dyn Status>) -> Access {
-        Access { tenants: Some(Tenants::new(inside, Some(status))), ..self }
+        Access { tenants: Some(Tenants::new(inside)), ..self }
     }
 
     /// Lets the steps that are running in `once_effects` finish when their account is paused.
@@ -194,7 +186,7 @@ impl Access {
         session: Option<Arc<Session>>,
     ) -> Result<Arc<UserProof>, Error> {
         let (token, digest) = if id == ROOT {
-            (Arc::new(Token { id: ROOT.into(), scopes: vec![scope::ANY.into()], ..Token::default() }), None)
+            (Arc::new(IssuedToken { id: ROOT.into(), scopes: vec![scope::ANY.into()], ..IssuedToken::default() }), None)
         } else {
             let mut snapshot = tenant.latest();
             if snapshot.digest_of(id).is_none() {
@@ -208,9 +200,6 @@ impl Access {
 
     /// Returns the caller for a call that the handler of an endpoint makes as its user.
     pub(crate) async fn guest_for(&self, user: &Arc<EndUser>, call: &GuestCall) -> Result<Caller, Error> {
-        if !self.can_look_up_sessions() {
-            return Err(UPGRADE_PENDING.refuse("asUser works once every node has been upgraded"));
-        }
         let mut caller = self.guest(call).await?;
         let Proof::Guest { tenant, guest } = caller.0 else { unreachable!("the caller is a guest") };
         let session = user.is_signed_in().then(|| self.sessions.of_user(&tenant, user));
@@ -225,7 +214,7 @@ impl Access {
     /// Checks a user's access token, and lets their call of a declared endpoint go on for as long as their session does.
     pub(crate) async fn outlast_access_token(&self, caller: &mut Caller) -> Result<(), Error> {
         if let Proof::EndUser { tenant, user, guest: None } = &mut caller.0
-            && let Some(token) = user.session.as_ref().filter(|_| self.can_look_up_sessions())
+            && let Some(token) = &user.session
         {
             token.confirm(tenant).await?;
             let session = self.sessions.behind(tenant, token);
@@ -234,17 +223,12 @@ impl Access {
         Ok(())
     }
 
-    fn can_look_up_sessions(&self) -> bool {
-        // Gate: lookups of sessions without an access token.
-        self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V7))
-    }
-
     /// Returns an anonymous caller for a public route of `account`. Its calls count against that account's quotas.
     /// Fails with 401 if there is no such account. The links of a deleted account lead to the one that it was restored as.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
         let mut tenant = self.tenant(installation::host(account)).await?;
         for _ in 0..SUCCESSORS_MAX {
-            if !tenant.latest().account.deleted || !self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V6)) {
+            if !tenant.latest().account.deleted {
                 break;
             }
             let request = ReadSuccessorRequest { account: tenant.name.to_string() };
@@ -309,7 +293,7 @@ impl Access {
     }
 
     async fn installations_within(&self, host: &str, age: Duration) -> Result<Arc<Installations>, Error> {
-        if !self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V6)) {
+        if self.tenants.is_none() {
             return Ok(Arc::default());
         }
         self.tenant(host).await?.installations(age).await

@@ -9,19 +9,28 @@ use super::private::*;
 use super::usage::kept_until;
 use super::{SERVICE, secret};
 use crate::deadline::DEADLINE_MAX;
+use sdk::Limit;
 use sdk::prelude::*;
-use sdk::{Format, Limit};
 use wire::Request;
 
-static AUDIT: Table<u64, AuditEntry> = Table::new("audit").expiring();
-/// The client address of each entry that has one. Written since format 4.
+static AUDIT: Table<u64, StoredEntry> = Table::new("audit").expiring();
+/// The client address of each entry that has one.
 static ADDRESSES: Table<u64, String> = Table::new("audit_addresses").expiring();
-/// The client address of each request that is about to run, by the request's digest. Written since format 4.
+/// The client address of each request that is about to run, by the request's digest.
 static ANNOUNCED: Table<String, String> = Table::new("announced").expiring();
+
+/// An entry without its address.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct StoredEntry {
+    at: Time,
+    by: String,
+    action: String,
+    detail: String,
+}
 
 pub fn declare(service: Service) -> Service {
     let service = service.table(&AUDIT).table(&ADDRESSES).table(&ANNOUNCED);
-    service.command(announce).command(log).command(log_v2).query(list).query(list_v2)
+    service.command(announce).command(log).query(list)
 }
 
 /// Returns the key under which the client address of an encoded request is stored in `ANNOUNCED`.
@@ -44,52 +53,35 @@ pub struct Action {
 impl Action {
     pub fn of<R: Request>(tx: &Tx, request: &R, by: &Option<Actor>) -> Result<Action> {
         let address = tx.get_at(&ANNOUNCED, &digest(&wire::endpoint::encode(request)?))?;
-        let endpoint = wire::Endpoint::of::<R>().public_name();
-        Ok(Action { endpoint, by: by.clone().unwrap_or_default(), address })
+        Ok(Action { endpoint: R::ENDPOINT, by: by.clone().unwrap_or_default(), address })
     }
 
     /// Sends the audit entry as part of the command's commit. `changes` is appended to the entry's detail, so it must
     /// be empty or start with a space.
     pub fn record(self, tx: &mut Tx, changes: &str) -> Result<()> {
         let entry = LogRequest::new(&self.by, SERVICE, self.endpoint, format!("account={}{changes}", tx.key()));
-        match self.address.filter(|_| tx.is_active(Format::V4)) {
-            Some(address) => tx.send(LogV2Request { entry, address })?.or_parked(),
-            None => tx.send(entry)?.or_parked(),
-        };
+        tx.send(LogRequest { address: self.address.unwrap_or_default(), ..entry })?.or_parked();
         Ok(())
     }
 }
 
-fn append(tx: &mut Tx, LogRequest { by, action, detail }: LogRequest) -> Result<u64> {
+fn log(tx: &mut Tx, req: LogRequest) -> Result<Done> {
+    let LogRequest { by, action, detail, address, entry } = req;
+    let StoredLogMessage { by, action, detail } = entry.unwrap_or(StoredLogMessage { by, action, detail });
     let next = tx.scan(&AUDIT).backwards().first()?.map_or(0, |(last, _)| last + 1);
-    let (entry, until) = (AuditEntry { at: tx.now(), by, action, detail }, kept_until(tx));
+    let (entry, until) = (StoredEntry { at: tx.now(), by, action, detail }, kept_until(tx));
     tx.put_at_until(&AUDIT, &next, &entry, until)?;
-    Ok(next)
-}
-
-fn log(tx: &mut Tx, entry: LogRequest) -> Result<Done> {
-    append(tx, entry).map(|_| Done {})
-}
-
-fn log_v2(tx: &mut Tx, req: LogV2Request) -> Result<Done> {
-    let number = append(tx, req.entry)?;
-    tx.put_at_until(&ADDRESSES, &number, &req.address, kept_until(tx))?;
+    if !address.is_empty() {
+        tx.put_at_until(&ADDRESSES, &next, &address, until)?;
+    }
     Ok(Done {})
 }
 
-fn page(view: &View, limit: i64, cursor: &str) -> Result<(Vec<(u64, AuditEntry)>, String)> {
-    view.scan(&AUDIT).backwards().page(Limit { default: 100, max: 500 }, limit, cursor)
-}
-
 fn list(view: &View, req: AuditRequest) -> Result<AuditResponse> {
-    let (rows, cursor) = page(view, req.limit, &req.cursor)?;
-    Ok(AuditResponse { entries: rows.into_iter().map(|(_, entry)| entry).collect(), cursor })
-}
-
-fn list_v2(view: &View, req: AuditV2Request) -> Result<AuditV2Response> {
-    let (rows, cursor) = page(view, req.limit, &req.cursor)?;
-    let extend = |(number, entry): (_, AuditEntry)| {
-        Ok(AuditEntryV2::from(entry).address(view.get_at(&ADDRESSES, &number)?.unwrap_or_default()))
+    let limit = Limit { default: 100, max: 500 };
+    let (rows, cursor) = view.scan(&AUDIT).backwards().page(limit, req.limit, &req.cursor)?;
+    let with_address = |(number, StoredEntry { at, by, action, detail })| {
+        Ok(AuditEntry { at, by, action, detail, address: view.get_at(&ADDRESSES, &number)?.unwrap_or_default() })
     };
-    Ok(AuditV2Response { entries: rows.into_iter().map(extend).collect::<Result<_>>()?, cursor })
+    Ok(AuditResponse { entries: rows.into_iter().map(with_address).collect::<Result<_>>()?, cursor })
 }

@@ -1,6 +1,6 @@
 //! An authenticated caller. A connection or stream outlives its authentication, so every call checks the token again.
 
-use super::api::{Actor, SUSPENDED, Token};
+use super::api::{Actor, IssuedToken, SUSPENDED};
 use super::end_users::UserProof;
 use super::end_users::sessions::{Session, SessionWatch};
 use super::installations::Route;
@@ -8,24 +8,23 @@ use super::quota::{Share, charged_as};
 use super::refusals::{unauthorized, unverified};
 use super::tenant::{Snapshot, Tenant};
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
-use super::{lock, pause, scope};
+use super::{pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
 use sdk::screen::Sender;
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 use wire::endpoint::property::Property;
-use wire::unknown::Strictness;
-use wire::{Endpoint, Error, Format, Kind};
+use wire::{Endpoint, Error, Kind};
 
 /// The id of the cluster token.
 pub(super) const ROOT: &str = "root";
 
 /// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof, Client, Route, Option<Arc<Sender>>, Option<EarlyShare>);
+pub struct Caller(pub(super) Proof, Client, Route, Option<Arc<Sender>>);
 
 /// Where a call comes from. It grants nothing.
 #[derive(Clone, Copy, Default)]
@@ -33,9 +32,6 @@ struct Client {
     address: Option<IpAddr>,
     tool: Option<&'static str>,
 }
-
-/// The share that [`Caller::admit_early`] has taken for the caller's next call.
-type EarlyShare = Arc<Mutex<Option<Share>>>;
 
 #[derive(Clone)]
 pub(super) enum Proof {
@@ -48,7 +44,7 @@ pub(super) enum Proof {
     Token {
         tenant: Arc<Tenant>,
         digest: [u8; 32],
-        token: Arc<Token>,
+        token: Arc<IssuedToken>,
     },
     /// An anonymous caller on a public route of this account. The route determines the endpoint.
     Anonymous {
@@ -80,11 +76,11 @@ pub(super) struct Guest {
 
 impl Caller {
     pub(super) fn new(proof: Proof) -> Caller {
-        Caller(proof, Client::default(), Route::default(), None, None)
+        Caller(proof, Client::default(), Route::default(), None)
     }
 
     pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
-        Caller(self.0, Client { address, ..self.1 }, self.2, self.3, self.4)
+        Caller(self.0, Client { address, ..self.1 }, self.2, self.3)
     }
 
     /// Names the tool that makes the calls for its own work. End users cannot hide their calls that way.
@@ -99,16 +95,16 @@ impl Caller {
 
     /// Returns the same caller, with the same quotas, for a call that takes `route`.
     pub fn with_route(self, route: Route) -> Caller {
-        Caller(self.0, self.1, route, self.3, self.4)
+        Caller(self.0, self.1, route, self.3)
     }
 
-    /// Returns the same caller, for a call that a page or code of this edition and release makes.
+    /// Returns the same caller, for a call that a page or code of this release makes.
     pub(crate) fn with_sender(self, sender: Sender) -> Caller {
-        Caller(self.0, self.1, self.2, (sender != Sender::default()).then(|| Arc::new(sender)), self.4)
+        Caller(self.0, self.1, self.2, (sender != Sender::default()).then(|| Arc::new(sender)))
     }
 
     pub(crate) fn sender(&self) -> &Sender {
-        static UNKNOWN: Sender = Sender { edition: wire::Edition::E2026, release: None };
+        static UNKNOWN: Sender = Sender { release: None };
         self.3.as_deref().unwrap_or(&UNKNOWN)
     }
 
@@ -166,16 +162,17 @@ impl Caller {
     pub(crate) fn end_user(&self) -> Arc<EndUser> {
         match &self.0 {
             Proof::EndUser { user, .. } => user.user(),
-            Proof::Root { .. } => Arc::new(EndUser::default().token(ROOT.into())),
-            _ => Arc::new(EndUser::default().token(self.token_id().unwrap_or_default().into())),
+            Proof::Root { .. } => Arc::new(EndUser::default().token(ROOT.into()).is_server(true)),
+            Proof::Token { token, .. } => Arc::new(EndUser::default().token(token.id.clone()).is_server(true)),
+            Proof::Guest { .. } => Arc::new(EndUser::default().is_server(true)),
+            Proof::Anonymous { .. } => Arc::default(),
         }
     }
 
     /// Works like [`Caller::end_user`], and adds the IP address that rate limits count by.
-    pub(crate) fn end_user_with_ip(&self, active: Format) -> EndUser {
+    pub(crate) fn end_user_with_ip(&self) -> EndUser {
         let user = Arc::unwrap_or_clone(self.end_user());
-        // Gate: the IP addresses of end users.
-        match self.address().filter(|_| active >= Format::V7) {
+        match self.address() {
             Some(address) => user.ip(address.to_string()),
             None => user,
         }
@@ -185,15 +182,6 @@ impl Caller {
     /// for them.
     pub(super) fn depth(&self) -> u32 {
         self.guest().map_or(0, |guest| guest.depth)
-    }
-
-    /// Returns whether the caller's token or edition asks for strict mode.
-    pub(crate) fn strictness(&self) -> Strictness {
-        match &self.0 {
-            Proof::Token { tenant, token, .. } if tenant.latest().is_strict(&token.id) => Strictness::Strict,
-            _ if self.sender().is_strict() => Strictness::Strict,
-            _ => Strictness::Lenient,
-        }
     }
 
     /// Returns the caller's identity as the registry and its audit log record it.
@@ -272,22 +260,10 @@ impl Caller {
     /// separate function serves end users.
     pub(crate) async fn admit(&self, call: &Call, runs_as: Kind) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
-        let early = self.4.as_ref().and_then(|early| lock(early).take());
-        let mut share = match early {
-            Some(share) => share,
-            None => self.take_share(tenant, call).await?,
-        };
+        let mut share = self.take_share(tenant, call).await?;
         share.take_turn(runs_as, call.deadline).await;
         // Check the token again, because the call may have waited a long time for admission.
         self.check(&tenant.latest()).map(|()| Some(share))
-    }
-
-    /// Applies the quotas to a call that causes work before its body is encoded. [`Caller::admit`] does not count it again.
-    pub(crate) async fn admit_early(&mut self, call: &Call) -> Result<(), Error> {
-        let Some(tenant) = self.tenant() else { return Ok(()) };
-        let share = self.take_share(tenant, call).await?;
-        self.4 = Some(Arc::new(Mutex::new(Some(share))));
-        Ok(())
     }
 
     async fn take_share(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Share, Error> {

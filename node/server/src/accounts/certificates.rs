@@ -5,12 +5,11 @@
 //! new attempt continues the stored order and fences the previous attempt, so a node failure causes no second order.
 
 use crate::released_text;
-use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
 // `frees` lets a command run on a full disk, where a certificate must still be renewed.
-endpoints! { account since(Format::V5):
+endpoints! { account:
     Query ListCertificates(ListCertificatesRequest) -> ListCertificatesResponse, key(entity, "the certificates");
     sensitive Query ReadCertificate(ReadCertificateRequest) -> KeyedChain, key(entity, "the certificates");
     Query ReadChallenge(ReadChallengeRequest) -> Challenge, key(entity, "the certificates");
@@ -180,7 +179,7 @@ api_types! {
         pub error: String,
         /// Whether the next attempt continues the order, because the authority has not refused it.
         pub keeps_order: bool,
-        /// How long the authority has asked the cluster to wait. It is 0 before format 6.
+        /// How long the authority has asked the cluster to wait.
         pub retry_after_s: u64,
     }
 

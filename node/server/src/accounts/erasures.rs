@@ -8,12 +8,12 @@ use actors::router::Router;
 use actors::system::account_data::EraseRequest;
 use sdk::{Read, Result, Row, Service, Time, Tx, View};
 use std::time::Instant;
-use wire::{Endpoint, Format, api_types, endpoints};
+use wire::{api_types, endpoints};
 
 /// When `_.Erase` was last called for an account that still exists.
 static ERASED: Row<Time> = Row::new("last_erasure");
 
-endpoints! { account since(Format::V7):
+endpoints! { account:
     frees Command RecordErasure(RecordErasureRequest) -> Done, key account;
     Query ReadErasure(ReadErasureRequest) -> Erasure, key account;
 }
@@ -60,21 +60,13 @@ fn read_erasure(view: &View, _: ReadErasureRequest) -> Result<Erasure> {
     Ok(Erasure { is_deleted: account.deleted, created: account.created, erased: view.get(&ERASED)?, now: view.now() })
 }
 
-/// Fails until the cluster's format has these records.
-fn check_format(router: &Router) -> Result<()> {
-    Endpoint::of::<ReadErasureRequest>().check_format(router.meta().active)
-}
-
 /// Answers `_.Erase`. The record comes first, so that an interrupted erasure has one too.
 pub(crate) async fn erase(router: &Router, call: Call) -> Result<Answer> {
-    if check_format(router).is_ok() {
-        let EraseRequest { account } = wire::endpoint::decode(&call.body)?;
-        ask(router, &RecordErasureRequest { account }, call.deadline).await?;
-    }
+    let EraseRequest { account } = wire::endpoint::decode(&call.body)?;
+    ask(router, &RecordErasureRequest { account }, call.deadline).await?;
     router.call(call).await
 }
 
 pub(crate) async fn read(router: &Router, account: &str, deadline: Instant) -> Result<Erasure> {
-    check_format(router)?;
     ask(router, &ReadErasureRequest { account: account.into() }, deadline).await
 }

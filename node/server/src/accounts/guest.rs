@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use wire::endpoint::encode;
 use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Format, Kind};
+use wire::{Endpoint, Error, Kind};
 
 /// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
 /// route builds its context. So is a program's own service, whose field `context` belongs to its callers.
@@ -22,24 +22,18 @@ pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
 }
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
-pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
+pub(super) fn with_context(caller: &Caller, call: Call) -> Result<Call, Error> {
     let time = call.deadline.saturating_duration_since(Instant::now());
-    add_context(call, caller.route().scopes(caller.actor().scopes), caller.depth(), time, active)
+    add_context(call, caller.route().scopes(caller.actor().scopes), caller.depth(), time)
 }
 
 /// Like [`with_context`], but takes the caller's scopes, nesting depth and remaining `time` as arguments.
-pub(crate) fn add_context(
-    call: Call,
-    scopes: Vec<String>,
-    depth: u32,
-    time: Duration,
-    active: Format,
-) -> Result<Call, Error> {
+pub(crate) fn add_context(call: Call, scopes: Vec<String>, depth: u32, time: Duration) -> Result<Call, Error> {
     let keeps_results = call.endpoint.has(Property::KeepsResults);
     let invoker = match &call.request_id {
-        // Any invoker other than `Caller` is encoded as a prefix of the request id. Older nodes would treat that prefix
-        // as part of the id, and so would a deployment that stores the id.
-        _ if active < Format::V5 || !keeps_results => Invoker::Caller,
+        // Any invoker other than `Caller` is encoded as a prefix of the request id, which a deployment that stores the
+        // id would treat as part of it.
+        _ if !keeps_results => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,
         RequestId::Caller(id) => match CallId::parse(id).origin() {

@@ -4,9 +4,9 @@
 //! and records operator actions in the audit log. Other services learn who calls them only through `guest` and
 //! `end_users`.
 
-use super::api::{Actor, WhoamiV2Request, WhoamiV2Response};
+use super::api::Actor;
 use super::meter::Meter;
-use super::private::{AnnounceRequest, LogRequest, LogV2Request};
+use super::private::{AnnounceRequest, LogRequest};
 use super::{
     Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, outcomes, pause, restores, scope, separate,
     storage,
@@ -22,26 +22,25 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
-use wire::{Error, Format, Key, Kind, Outcome, Request};
+use wire::{Error, Key, Kind, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
 /// The longest time for which a call waits for its entry in the audit log.
 const ENTRY_WAIT: Duration = Duration::from_secs(2);
 
-/// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the function that
-/// serves an end user in place of the endpoint's ordinary function. `key` was extracted from the call's body, so it is
-/// passed on only if the body is unchanged.
+/// Dispatches a call that has been authorised. `user_entry` is the function that serves an end user in place of the
+/// endpoint's ordinary function. `key` was extracted from the call's body, so it is passed on only if the body is
+/// unchanged.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
     caller: &Caller,
-    active: Format,
     user_entry: Option<Arc<UserEntry>>,
     call: Call,
     key: Key,
 ) -> Result<Answer, Error> {
     let (route, service) = (caller.route(), call.endpoint.service);
-    if let Some(installed) = route.opened().filter(|_| service_package::deploys(service, call.endpoint.public_name())) {
+    if let Some(installed) = route.opened().filter(|_| service_package::deploys(service, call.endpoint.name)) {
         Box::pin(installations::check_deployer(&**inside, installed, caller.actor().scopes, call.deadline)).await?;
     }
     route.allow_request(&caller.scopes(), &call)?;
@@ -52,30 +51,29 @@ pub async fn dispatch(
     if let Some(entry) = user_entry {
         let mut call = separate_request_id(caller, call)?;
         if guest::takes_context(&call.endpoint) {
-            call = guest::with_context(caller, call, active)?;
+            call = guest::with_context(caller, call)?;
         }
-        return Box::pin(end_users::run(&**inside, &entry, caller.end_user_with_ip(active), call)).await;
+        return Box::pin(end_users::run(&**inside, &entry, caller.end_user_with_ip(), call)).await;
     }
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.
         SERVICE if call.endpoint.shared => {
             if matches!(call.endpoint.name, "CommitData" | "RemoveData") {
-                record(inside, caller, active, &call, &(call.endpoint.request_to_json)(&call.body)?);
+                record(inside, caller, &call, &(call.endpoint.request_to_json)(&call.body)?);
             }
             inside.call(call).await
         }
-        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address(caller, active), active, call)).await,
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), caller.address(), call)).await,
         actors::system::SERVICE if call.endpoint.name == OutcomeRequest::ENDPOINT => {
-            Box::pin(outcomes::answer(&**inside, caller, active, call)).await
+            Box::pin(outcomes::answer(&**inside, caller, call)).await
         }
         actors::system::SERVICE => inside.call(call).await,
         _ if scope::is_of_packages(&call.endpoint) && !call.endpoint.reads && route.target().is_none() => {
-            let call =
-                if call.endpoint.kind == Kind::Handler { guest::with_context(caller, call, active)? } else { call };
+            let call = if call.endpoint.kind == Kind::Handler { guest::with_context(caller, call)? } else { call };
             Box::pin(installations::change(&**inside, call)).await
         }
         _ if guest::takes_context(&call.endpoint) => {
-            inside.call(guest::with_context(caller, separate_request_id(caller, call)?, active)?).await
+            inside.call(guest::with_context(caller, separate_request_id(caller, call)?)?).await
         }
         _ => inside.call_with_key(call, key).await,
     }
@@ -86,28 +84,20 @@ async fn to_registry(
     meter: &Meter,
     by: Actor,
     address: Option<IpAddr>,
-    active: Format,
     call: Call,
 ) -> Result<Answer, Error> {
-    let (name, deadline) = (call.endpoint.public_name(), call.deadline);
+    let (name, deadline) = (call.endpoint.name, call.deadline);
     let mut request = (call.endpoint.request_to_json)(&call.body)?;
     let account = request["account"].as_str().filter(|name| !name.is_empty()).unwrap_or(&by.account).to_string();
     if account != by.account {
         scope::need(&by.scopes, scope::ADMIN)?;
     }
     match name {
-        "Whoami" if call.endpoint.name == WhoamiV2Request::ENDPOINT => {
-            let Actor { account, token, scopes, expires } = by;
-            let edition = wire::Edition::NEWEST;
-            edition.check_format(|format| active >= format)?;
-            let reply = WhoamiV2Response { account, token, scopes, expires, newest_edition: edition.year() };
-            return Ok(Answer::Reply(wire::endpoint::encode(&reply)?.into()));
-        }
         "Whoami" => return Ok(Answer::Reply(wire::endpoint::encode(&by)?.into())),
         "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
         _ => {}
     }
-    if let Some(suspends) = request["suspended"].as_bool().filter(|_| active >= Format::V6) {
+    if let Some(suspends) = request["suspended"].as_bool() {
         restores::lock::check_suspension(inside, &call, &account, suspends).await?;
     }
     let affects_links = name == "Delete" || request["suspended"] == false || request["stop_timers"] == true;
@@ -125,7 +115,7 @@ async fn to_registry(
     }
     let request_id = separate(&format!("{} {}", by.account, by.token), &call.request_id);
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
-    if affects_links && active >= Format::V6 {
+    if affects_links {
         pause::update_links(inside, &account, name == "Delete", deadline).await?;
     }
     if name == "Delete" {
@@ -156,41 +146,30 @@ fn is_guessable_sign_in(call: &Call) -> bool {
         && matches!(&call.request_id, RequestId::Caller(id) if !is_unguessable(id))
 }
 
-/// The caller's address for the audit log. Older nodes cannot store it.
-fn address(caller: &Caller, active: Format) -> Option<IpAddr> {
-    caller.address().filter(|_| active >= Format::V4)
-}
-
 /// Adds an operator's call to the audit log. The call does not wait for the entry to be written, because operators use
 /// these calls to repair a cluster that cannot write.
-pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, detail: &serde_json::Value) {
+pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, call: &Call, detail: &serde_json::Value) {
     let detail = detail.to_string().chars().take(DETAIL_CHARS_MAX).collect();
     let line = LogRequest::new(&caller.actor(), call.endpoint.service, call.endpoint.name, detail);
-    tokio::spawn(log(inside.clone(), line, address(caller, active)));
+    tokio::spawn(log(inside.clone(), line, caller.address()));
 }
 
 /// Records in the audit log a call that destroys a whole collection. The entry is written before the call runs, so that
 /// a restore to the entry's time brings the data back, and so that a crash does not lose the entry. The call waits only
 /// briefly, because deleting data must remain possible when the audit log cannot be written.
-pub async fn record_first(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, target: String) {
+pub async fn record_first(inside: &Arc<dyn Dispatch>, caller: &Caller, call: &Call, target: String) {
     let user = caller.end_user().id.clone();
     let detail = if user.is_empty() { target } else { format!("user={user} {target}") };
     let detail = detail.chars().take(DETAIL_CHARS_MAX).collect();
     let within = caller.route().target().map(|installed| format!("{}.", installed.name)).unwrap_or_default();
-    let line = LogRequest::new(&caller.actor(), &(within + call.endpoint.service), call.endpoint.public_name(), detail);
+    let line = LogRequest::new(&caller.actor(), &(within + call.endpoint.service), call.endpoint.name, detail);
     let wait = ENTRY_WAIT.min(call.deadline.saturating_duration_since(Instant::now()) / 2);
-    let _ = tokio::time::timeout(wait, tokio::spawn(log(inside.clone(), line, address(caller, active)))).await;
+    let _ = tokio::time::timeout(wait, tokio::spawn(log(inside.clone(), line, caller.address()))).await;
 }
 
 async fn log(inside: Arc<dyn Dispatch>, line: LogRequest, address: Option<IpAddr>) {
-    let deadline = Instant::now() + DEADLINE_MAX;
-    let logged = match address {
-        Some(address) => {
-            ask(&*inside, &LogV2Request { entry: line.clone(), address: address.to_string() }, deadline).await
-        }
-        None => ask(&*inside, &line, deadline).await,
-    };
-    if let Err(error) = logged {
+    let line = LogRequest { address: address.map(|address| address.to_string()).unwrap_or_default(), ..line };
+    if let Err(error) = ask(&*inside, &line, Instant::now() + DEADLINE_MAX).await {
         tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this action may be missing from the audit log");
     }
 }

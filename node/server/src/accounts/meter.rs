@@ -54,7 +54,7 @@ impl Meter {
         let mut counted = lock(&self.counted);
         let tally = counted.entry(caller.host().clone()).or_default();
         if is_usage {
-            let (calls, errors) = tally.calls.entry((endpoint.service, endpoint.public_name())).or_default();
+            let (calls, errors) = tally.calls.entry((endpoint.service, endpoint.name)).or_default();
             *calls += 1;
             *errors += i64::from(failed);
         }

@@ -8,19 +8,14 @@ use futures::future::try_join_all;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::BAD_REQUEST_ID;
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
-use wire::{Error, Format, installation};
+use wire::{Error, installation};
 
 /// The service and the endpoint of the record that a call of a package's endpoint leaves under its request id.
 const STARTED: (&str, &str) = ("function", "~Start"); // tidy: service because stored records carry this name
 /// How many installations are asked at once. Each lookup reaches every group.
 const CONCURRENT_MAX: usize = 8;
 
-pub(super) async fn answer(
-    inside: &dyn Dispatch,
-    caller: &Caller,
-    active: Format,
-    call: Call,
-) -> Result<Answer, Error> {
+pub(super) async fn answer(inside: &dyn Dispatch, caller: &Caller, call: Call) -> Result<Answer, Error> {
     let (asked, scopes) = (decode::<OutcomeRequest>(&call.body)?, caller.scopes());
     let (name, service) = asked.service.split_once('.').unwrap_or((&asked.service, ""));
     // `_.Outcome` can reveal the replies and fence the calls of every endpoint of the service, so the caller needs a
@@ -33,7 +28,7 @@ pub(super) async fn answer(
         return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
     }
     let is_for_all = asked.service.is_empty();
-    if is_inside || active < Format::V6 || !(is_for_all || installation::is_name(name)) {
+    if is_inside || !(is_for_all || installation::is_name(name)) {
         return inside.call(call).await;
     }
     let all = Installations::read(inside, caller.host(), call.deadline).await?;

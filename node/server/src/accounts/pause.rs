@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 use wire::endpoint::property::Property;
 use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE};
 use wire::rpc::RequestId;
-use wire::{Error, Format, Outcome, installation};
+use wire::{Error, Outcome, installation};
 
 /// The shortest time between two reads of an account.
 const READ_EVERY: Duration = Duration::from_millis(400);
@@ -65,7 +65,6 @@ impl State {
             account => account?,
         };
         let are_timers_stopped = account.suspended
-            && tenants.is_active(Format::V6)
             && ask(inside, &TimersStoppedRequest { account: name.into() }, deadline).await?.are_stopped;
         let full = account.quotas.iter().filter(|quota| storage::is_full(&account, quota));
         let full = full.map(|quota| quota.service.clone()).collect();

@@ -1,6 +1,6 @@
 //! The endpoints of the registry that only nodes call. They are not in the catalogue, so no client can reach them.
 
-use super::api::{Account, Actor, Done, Stored, Token, audit_log};
+use super::api::{Account, Actor, Done, IssuedToken, Stored, audit_log};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::{Rfc3339 as Time, endpoints};
@@ -9,8 +9,7 @@ use wire::{Rfc3339 as Time, endpoints};
 // stop an action from being logged.
 endpoints! { account:
     Query Snapshot(SnapshotRequest) -> SnapshotResponse, key account;
-    since(wire::Format::V4) Query SnapshotV2(SnapshotV2Request) -> SnapshotV2Response, key account;
-    since(wire::Format::V6) Query TimersStopped(TimersStoppedRequest) -> TimersStoppedResponse, key account;
+    Query TimersStopped(TimersStoppedRequest) -> TimersStoppedResponse, key account;
     frees Command Lease(LeaseRequest) -> LeaseResponse, key account;
     frees Command Measured(MeasuredRequest) -> Done, key account;
     frees Command Erased(ErasedRequest) -> Account, key account;
@@ -18,8 +17,7 @@ endpoints! { account:
     internal Handler Sweep(SweepRequest) -> Done;
     Command Report(ReportRequest) -> Done, key account;
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
-    since(wire::Format::V4) frees Command LogV2(LogV2Request) -> Done, key(audit_log, "the audit log");
-    since(wire::Format::V4) frees Command Announce(AnnounceRequest) -> Done, key account;
+    frees Command Announce(AnnounceRequest) -> Done, key account;
 }
 
 /// Reads everything that a node needs to authenticate the callers of an account.
@@ -51,20 +49,6 @@ wire::api_types! {
     pub struct TimersStoppedResponse {
         pub are_stopped: bool,
     }
-
-    /// Reads an account, its tokens, and which of them are strict.
-    pub struct SnapshotV2Request {
-        pub account: String,
-        /// The revision of the tokens that the node already has.
-        pub revision: u64,
-    }
-
-    /// An account as it is now.
-    pub struct SnapshotV2Response {
-        pub snapshot: SnapshotResponse,
-        /// The ids of the strict tokens, or none if the revision has not changed.
-        pub strict: Option<Vec<String>>,
-    }
 }
 
 /// A token as it is stored.
@@ -72,7 +56,7 @@ wire::api_types! {
 pub struct Hashed {
     /// The SHA-256 of the secret. The secret has 160 random bits, so no slower hash is needed.
     pub digest: [u8; 32],
-    pub token: Token,
+    pub token: IssuedToken,
 }
 
 /// Reserves a batch of calls from the token bucket of an account's rate limit.
@@ -150,21 +134,24 @@ pub struct LogRequest {
     pub by: String,
     pub action: String,
     pub detail: String,
+    /// The address of the client, or empty if it is not known.
+    pub address: String,
+    /// A message that formats 4 to 7 have stored with an address has its other fields here.
+    pub entry: Option<StoredLogMessage>,
 }
 
-/// Appends an entry to the audit log, with the address of its client.
+/// See [`LogRequest::entry`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
-pub struct LogV2Request {
-    pub entry: LogRequest,
-    pub address: String,
+pub struct StoredLogMessage {
+    pub by: String,
+    pub action: String,
+    pub detail: String,
 }
 
 /// Stores the client address of a request that is about to run, so that the request's audit entry can include it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct AnnounceRequest {
     pub account: String,
     pub digest: String,
@@ -173,6 +160,7 @@ pub struct AnnounceRequest {
 
 impl LogRequest {
     pub(super) fn new(by: &Actor, service: &str, endpoint: &str, detail: String) -> LogRequest {
-        LogRequest { by: format!("{}/{}", by.account, by.token), action: format!("{service}.{endpoint}"), detail }
+        let (by, action) = (format!("{}/{}", by.account, by.token), format!("{service}.{endpoint}"));
+        LogRequest { by, action, detail, ..LogRequest::default() }
     }
 }

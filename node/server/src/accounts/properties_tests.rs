@@ -1,20 +1,24 @@
-//! Shows that the declared properties select the services and endpoints that release 0.1.3 listed by name.
+//! Shows that the declared properties select the services and endpoints that they are meant for.
 
+use super::installations::Route;
 use super::{api, guest, restores, scope};
+use actors::call::Call;
 use actors::router::rules::is_invocation;
 use sdk::Service;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::time::Instant;
+use wire::coerce::merge;
 use wire::endpoint::property::Property::*;
-use wire::{Endpoint, Format, Kind};
+use wire::{Endpoint, Kind};
 
-fn released() -> Vec<Endpoint> {
+fn all_endpoints() -> Vec<Endpoint> {
     let services = services::all();
-    let all = services.iter().flat_map(Service::endpoints).cloned().chain(api::endpoints());
-    all.filter(|endpoint| endpoint.since <= Format::V6).collect()
+    services.iter().flat_map(Service::endpoints).cloned().chain(api::endpoints()).collect()
 }
 
 fn names<'a>(endpoints: impl Iterator<Item = &'a Endpoint>) -> BTreeSet<String> {
-    endpoints.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.public_name())).collect()
+    endpoints.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.name)).collect()
 }
 
 fn words(text: &str) -> BTreeSet<String> {
@@ -22,7 +26,7 @@ fn words(text: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn each_property_selects_its_released_list() {
+fn each_property_selects_its_endpoints() {
     // The name of a service stands for all of its endpoints.
     let lists = [
         (HostsCode, "function app actor workflow"),
@@ -63,20 +67,23 @@ fn each_property_selects_its_released_list() {
         (ReplyKeptFor(3600), "otp.Enroll"),
         (ReplyExpires, "otp.Generate otp.Send"),
     ];
-    let all = released();
+    let all = all_endpoints();
+    let mut wrong = vec![];
     for (property, list) in lists {
         let list = words(list);
         for endpoint in &all {
-            let name = format!("{}.{}", endpoint.service, endpoint.public_name());
-            let is_listed = list.contains(endpoint.service) || list.contains(&name);
-            assert_eq!(endpoint.has(property), is_listed, "{name}: {property:?}");
+            let name = format!("{}.{}", endpoint.service, endpoint.name);
+            if endpoint.has(property) != (list.contains(endpoint.service) || list.contains(&name)) {
+                wrong.push(format!("{name}: {property:?}"));
+            }
         }
     }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 #[test]
 fn the_same_calls_are_invocations_and_get_a_context() {
-    for it in released() {
+    for it in all_endpoints() {
         let runs_code = if it.kind == Kind::Stream { it.name == "~Visit" } else { !it.reads };
         let is_listed = matches!((it.service, it.name), ("function" | "app", _) | ("package", "Call"));
         assert_eq!(is_invocation(&it), runs_code && is_listed, "{}", it.id());
@@ -92,7 +99,7 @@ fn the_same_calls_are_invocations_and_get_a_context() {
 
 #[test]
 fn the_same_endpoints_need_admin_or_no_scope() {
-    let all = released();
+    let all = all_endpoints();
     let open = all.iter().filter(|endpoint| scope::allow(&[], endpoint).is_ok());
     assert_eq!(names(open), words("account.Whoami package.Describe"));
     let held = Vec::from_iter(words("* account package"));
@@ -110,9 +117,38 @@ fn a_scope_for_reading_records_allows_getting_one() {
 }
 
 #[test]
+fn a_write_that_can_reveal_stored_data_needs_the_scope_to_read_it() {
+    let db = services::all().into_iter().find(|service| service.name() == "db").unwrap();
+    let record = json!({"id": "a", "n": 1});
+    let write = |condition: Value| merge(json!({"op": "update", "id": "a", "record": {"n": 1}}), condition);
+    for (name, request, reveals) in [
+        ("Create", json!({"record": record}), false),
+        ("Create", json!({"record": record, "returning": true}), true),
+        ("Update", json!({"record": record}), false),
+        ("Update", json!({"id": "a", "increment": {"n": 1}}), true),
+        ("Delete", json!({"id": "a"}), false),
+        ("Delete", json!({"id": "a", "where": "n == 1"}), true),
+        ("Batch", json!({"writes": [write(json!({}))]}), false),
+        ("Batch", json!({"writes": [write(json!({})), write(json!({"where": "n == 1"}))]}), true),
+    ] {
+        let endpoint = db.public_endpoint(name).unwrap().clone();
+        let call = Call {
+            account: "acme".into(),
+            body: endpoint.read_json(request.clone()).unwrap().into(),
+            endpoint,
+            request_id: Default::default(),
+            deadline: Instant::now(),
+            trace: Default::default(),
+            stale_ok: false,
+        };
+        let allows = |held| Route::default().allow_request(&Vec::from_iter(words(held)), &call).is_ok();
+        assert_eq!((allows("db:write"), allows("db:write db:Read")), (!reveals, true), "{name} {request}");
+    }
+}
+
+#[test]
 fn a_restore_has_the_same_steps() {
-    let mut steps = restores::steps(&services::all());
-    steps.retain(|step| step.since <= Format::V6);
+    let steps = restores::steps(&services::all());
     let audited = "db.DropTable db.RenameTable db.Swap db.BeginDatabaseRestore app.Attach account.NameSuccessor";
     let others = "db.ListTables db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
         db.FinishDatabaseRestore space.Names space.Head space.Piece space.Begin space.Part function.List \

@@ -185,7 +185,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_token_can_be_revoked_while_its_calls_occupy_all_concurrency_slots() {
-        let tenant = Tenants::new(Arc::new(Registry), None).find("acme").await.unwrap().unwrap();
+        let tenant = Tenants::new(Arc::new(Registry)).find("acme").await.unwrap().unwrap();
         let (get, revoke) = (Endpoint::of::<services::cache::GetRequest>(), Endpoint::of::<RevokeTokenRequest>());
         let (account, mut held) = (Account::default(), Vec::new());
         for endpoint in std::iter::repeat_n(&get, WINDOW).chain([&revoke]) {
@@ -196,7 +196,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_high_quota_of_calls_in_flight_admits_more_calls_at_once() {
-        let tenant = Tenants::new(Arc::new(Registry), None).find("acme").await.unwrap().unwrap();
+        let tenant = Tenants::new(Arc::new(Registry)).find("acme").await.unwrap().unwrap();
         let account = Account { quotas: vec![Quota { in_flight: 4096, ..Quota::default() }], ..Account::default() };
         let get = Endpoint::of::<services::cache::GetRequest>();
         let take = || Share::take(&tenant, &tenant.own, &account, &get, Instant::now() + WAIT);
@@ -209,7 +209,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_busy_account_gives_way_to_another_but_its_functions_and_revocations_do_not_wait() {
-        let tenants = Tenants::new(Arc::new(Registry), None);
+        let tenants = Tenants::new(Arc::new(Registry));
         let busy = tenants.find("busy").await.unwrap().unwrap();
         let modest = tenants.find("modest").await.unwrap().unwrap();
         let (set, revoke) = (Endpoint::of::<services::cache::SetRequest>(), Endpoint::of::<RevokeTokenRequest>());

@@ -10,13 +10,11 @@ use sdk::prelude::*;
 use std::time::Duration;
 use wire::error::reasons::BAD_FIELD;
 
-/// The ids of the tokens in strict mode. Each row expires with its token. Written since format 4.
-static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
-/// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text. Written since format 4.
+/// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text.
 static PUBLISHABLE: Table<String, bool> = Table::new("publishable_tokens").expiring();
 /// A counter that increases when a token is created or revoked.
 static REVISION: Row<u64> = Row::new("revision");
-/// Exists while the account is suspended with `stop_timers`. Written since format 6.
+/// Exists while the account is suspended with `stop_timers`.
 static TIMERS_STOPPED: Row<bool> = Row::new("timers_stopped");
 
 /// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
@@ -32,24 +30,19 @@ pub fn service() -> Service {
         .row(&REVISION)
         .row(&TIMERS_STOPPED)
         .table(&TOKENS)
-        .table(&STRICT)
         .table(&PUBLISHABLE)
         .command(create)
         .command(update)
-        .command(update_v2)
         .query(timers_stopped)
         .query(|view, _: ReadRequest| live(view))
         .gather(Listing::of(&ACCOUNT, listed).implicit(LOCAL))
         .command(delete)
         .command(erased)
         .command(create_token)
-        .command(create_token_v2)
         .command(create_publishable_token)
         .query(list_tokens)
-        .query(list_tokens_v2)
         .command(revoke_token)
         .query(snapshot)
-        .query(snapshot_v2)
         .command(measured);
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
     let service = super::erasures::declare(super::certificates::declare(service));
@@ -67,22 +60,12 @@ fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
     Ok(account)
 }
 
-fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
-    let action = Action::of(tx, &req, &req.by)?;
-    let UpdateRequest { account, description, suspended, quotas, by } = req;
-    change(tx, UpdateV2Request { account, description, suspended, quotas, by, stop_timers: false }, action)
-}
-
-fn update_v2(tx: &mut Tx, req: UpdateV2Request) -> Result<Account> {
-    let action = Action::of(tx, &req, &req.by)?;
-    change(tx, req, action)
-}
-
 fn timers_stopped(view: &View, _: TimersStoppedRequest) -> Result<TimersStoppedResponse> {
     Ok(TimersStoppedResponse { are_stopped: view.get_or_default(&TIMERS_STOPPED)? })
 }
 
-fn change(tx: &mut Tx, req: UpdateV2Request, action: Action) -> Result<Account> {
+fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
+    let action = Action::of(tx, &req, &req.by)?;
     let mut account = live(tx)?;
     let mut changes = set_quotas(&mut account, req.quotas);
     if let Some(description) = req.description {
@@ -166,7 +149,7 @@ fn mint(
         return Err(TOO_MANY_TOKENS.because(format!("the account has {TOKENS_MAX} tokens: revoke one")));
     }
     let wanted = (req.ttl > 0).then(|| tx.now().plus(Duration::from_secs(req.ttl.unsigned_abs())));
-    let token = Token {
+    let token = IssuedToken {
         id: format!("{:016x}", tx.random()),
         description: req.description,
         scopes: req.scopes,
@@ -183,16 +166,6 @@ fn mint(
     revise(tx)?;
     action.record(tx, &format!(" token={} scopes={}", token.id, token.scopes.join(",")))?;
     Ok(CreateTokenResponse { secret, token })
-}
-
-fn create_token_v2(tx: &mut Tx, req: CreateTokenV2Request) -> Result<CreateTokenResponse> {
-    let action = Action::of(tx, &req, &req.by)?;
-    let CreateTokenV2Request { account, description, scopes, ttl, by, strict } = req;
-    let created = mint(tx, CreateTokenRequest { account, description, scopes, ttl, by }, action, secret::mint)?;
-    if strict {
-        tx.put_at_until(&STRICT, &created.token.id, &true, created.token.expires)?;
-    }
-    Ok(created)
 }
 
 fn create_publishable_token(tx: &mut Tx, req: CreatePublishableTokenRequest) -> Result<CreateTokenResponse> {
@@ -214,10 +187,8 @@ fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
     let found = found.ok_or_else(|| NOT_FOUND.because(format!("id: the account {} has no such token", req.account)))?;
     within(&by, &found.token.scopes)?;
     tx.delete_at(&TOKENS, &req.id)?;
-    for marks in [&STRICT, &PUBLISHABLE] {
-        if tx.get_at(marks, &req.id)?.is_some() {
-            tx.delete_at(marks, &req.id)?;
-        }
+    if tx.get_at(&PUBLISHABLE, &req.id)?.is_some() {
+        tx.delete_at(&PUBLISHABLE, &req.id)?;
     }
     revise(tx)?;
     action.record(tx, &format!(" token={}", req.id))?;
@@ -243,29 +214,14 @@ fn tokens(rows: &impl Read) -> Result<Vec<Hashed>> {
 
 fn list_tokens(view: &View, _: ListTokensRequest) -> Result<ListTokensResponse> {
     live(view)?;
-    let mut tokens: Vec<Token> = tokens(view)?.into_iter().map(|hashed| hashed.token).collect();
+    let listed = |hashed: Hashed| {
+        let IssuedToken { id, description, scopes, created, expires, last_used } = hashed.token;
+        let publishable = view.get_at(&PUBLISHABLE, &id)?.is_some();
+        Ok(Token { id, description, scopes, created, expires, last_used, publishable })
+    };
+    let mut tokens = tokens(view)?.into_iter().map(listed).collect::<Result<Vec<_>>>()?;
     tokens.sort_by_key(|token| token.created);
     Ok(ListTokensResponse { tokens })
-}
-
-fn list_tokens_v2(view: &View, req: ListTokensV2Request) -> Result<ListTokensV2Response> {
-    let (strict_ids, publishable_ids) = (ids(view, &STRICT)?, ids(view, &PUBLISHABLE)?);
-    let extend = |token: Token| {
-        let (strict, publishable) = (strict_ids.contains(&token.id), publishable_ids.contains(&token.id));
-        TokenV2 { strict, publishable, ..token.into() }
-    };
-    let tokens = list_tokens(view, ListTokensRequest { account: req.account })?.tokens;
-    Ok(ListTokensV2Response { tokens: tokens.into_iter().map(extend).collect() })
-}
-
-fn ids(view: &View, marks: &Table<String, bool>) -> Result<Vec<String>> {
-    Ok(view.scan(marks).take(TOKENS_MAX)?.into_iter().map(|(id, _)| id).collect())
-}
-
-fn snapshot_v2(view: &View, req: SnapshotV2Request) -> Result<SnapshotV2Response> {
-    let snapshot = snapshot(view, SnapshotRequest { account: req.account, revision: req.revision })?;
-    let strict = snapshot.tokens.is_some().then(|| ids(view, &STRICT)).transpose()?;
-    Ok(SnapshotV2Response { snapshot, strict })
 }
 
 fn snapshot(view: &View, req: SnapshotRequest) -> Result<SnapshotResponse> {

@@ -103,3 +103,19 @@ pub(crate) fn any_text(value: &Value, path: &str, test: fn(&str) -> bool) -> boo
         _ => false,
     }
 }
+
+/// Returns whether a value at a dotted path is neither null, false nor empty. The path leads through every item of a
+/// list.
+pub(crate) fn is_set(value: &Value, path: &str) -> bool {
+    let (field, rest) = path.split_once('.').unwrap_or((path, ""));
+    match value {
+        Value::Array(items) if path.is_empty() => !items.is_empty(),
+        Value::Object(fields) if path.is_empty() => !fields.is_empty(),
+        Value::Array(items) => items.iter().any(|item| is_set(item, path)),
+        Value::Object(_) => is_set(&value[field], rest),
+        Value::String(text) => !text.is_empty(),
+        Value::Bool(is_true) => *is_true,
+        Value::Number(_) => true,
+        Value::Null => false,
+    }
+}

@@ -69,7 +69,7 @@ pub fn need_to_serve(held: &[String], name: &str) -> Result<(), Error> {
 /// Fails unless the `held` scopes allow the endpoint. [`super::interceptor`] makes the checks that depend on the
 /// request.
 pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
-    match (endpoint.service, endpoint.public_name()) {
+    match (endpoint.service, endpoint.name) {
         _ if endpoint.has(Property::NeedsAdmin) => need(held, ADMIN),
         _ if endpoint.has(Property::NeedsNoScope) => Ok(()),
         // `super::workers` checks the scope once it has read the installation's name.

@@ -1,11 +1,10 @@
 //! The rows that hold the settings, and the endpoints of the registry with which nodes read and write them. No client
 //! can reach these endpoints. Every value is encrypted, whether or not it is a secret.
 
-use sdk::Format;
 use sdk::prelude::*;
 
 // `frees` lets a command run on a full disk, because an operator may need to change a setting to fix the full disk.
-endpoints! { account since(Format::V4):
+endpoints! { account:
     sensitive Query ReadSettings(ReadSettingsRequest) -> ReadSettingsResponse, key(entity, "the settings");
     sensitive frees Command WriteSetting(WriteSettingRequest) -> WriteSettingResponse, key(entity, "the settings");
 }

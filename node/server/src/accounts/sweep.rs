@@ -5,7 +5,7 @@ use super::api::Done;
 use super::private::{ErasedRequest, QuietRequest, SweepRequest};
 use crate::deadline::{DEADLINE_MAX, FUNCTION_DEADLINE_MAX};
 use actors::system::account_data::EraseRequest;
-use sdk::{Format, Job, Read, Result, Retry, Service, Tx};
+use sdk::{Job, Read, Result, Retry, Service, Tx};
 use std::time::Duration;
 
 /// The name of both the timer and the job.
@@ -25,11 +25,8 @@ pub fn declare(service: Service) -> Service {
 /// Sets the timers that start the job. The command that deletes an account calls this.
 pub fn schedule(tx: &mut Tx) -> Result<()> {
     let (account, due) = (tx.key().to_string(), tx.now().plus(DEADLINE_MAX + MARGIN));
-    // Gate: the erasure after an account's last function.
-    if tx.is_active(Format::V7) {
-        let later = tx.now().plus(FUNCTION_DEADLINE_MAX + MARGIN);
-        tx.set_timer(AFTER_FUNCTIONS, later, QuietRequest { account: account.clone() })?;
-    }
+    let later = tx.now().plus(FUNCTION_DEADLINE_MAX + MARGIN);
+    tx.set_timer(AFTER_FUNCTIONS, later, QuietRequest { account: account.clone() })?;
     tx.set_timer(NAME, due, QuietRequest { account })
 }
 

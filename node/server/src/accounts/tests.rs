@@ -127,18 +127,24 @@ fn leases_add_up_to_the_rate_plus_one_second_of_burst() {
 }
 
 #[test]
-fn a_token_is_strict_until_it_is_revoked_or_expires() {
+fn only_a_publishable_token_is_listed_as_one() {
     let sandbox = acme();
-    let request = CreateTokenV2Request::default().account("acme".into()).scopes(words("*")).by(by("admin"));
-    let strict = |ttl| sandbox.call(request.clone().strict(true).ttl(ttl)).unwrap().token.id;
-    let strict_ids = || sandbox.call(SnapshotV2Request::default().account("acme".into())).unwrap().strict.unwrap();
-    let (lenient, revoked, expiring) = (mint(&sandbox, by("admin"), "*", 0).unwrap().token.id, strict(0), strict(60));
-    let listed = sandbox.call(ListTokensV2Request::default().account("acme".into())).unwrap().tokens;
-    assert!(listed.len() == 3 && listed.iter().all(|token| token.strict == (token.id != lenient)));
-    sandbox.call(RevokeTokenRequest { account: "acme".into(), id: revoked, by: by("admin") }).unwrap();
-    assert_eq!(strict_ids(), [expiring]);
-    sandbox.advance(Duration::from_secs(60));
-    assert!(strict_ids().is_empty());
-    sandbox.set_format(wire::Format::V3);
-    assert!(sandbox.call(request.strict(true)).err().unwrap().is(&wire::error::reasons::UPGRADE_PENDING));
+    mint(&sandbox, by("admin"), "*", 0).unwrap();
+    let request = CreatePublishableTokenRequest::default().account("acme".into()).scopes(words("db")).by(by("admin"));
+    let id = sandbox.call(request).unwrap().token.id;
+    let listed = sandbox.call(ListTokensRequest { account: "acme".into() }).unwrap().tokens;
+    assert!(listed.len() == 2 && listed.iter().all(|token| token.publishable == (token.id == id)));
+}
+
+#[test]
+fn both_stored_forms_of_a_log_message_become_entries() {
+    let sandbox = Sandbox::new(service());
+    let line = serde_json::json!({"by": "acme/t", "action": "account.Create", "detail": "account=a"});
+    for stored in [serde_json::json!({"entry": line, "address": "192.0.2.1"}), line] {
+        sandbox.call(serde_json::from_value::<LogRequest>(stored).unwrap()).unwrap();
+    }
+    let entries = sandbox.call(AuditRequest::default()).unwrap().entries;
+    let shown: Vec<_> =
+        entries.iter().map(|it| format!("{} {} {} {}", it.by, it.action, it.detail, it.address)).collect();
+    assert_eq!(shown, ["acme/t account.Create account=a ", "acme/t account.Create account=a 192.0.2.1"]);
 }

@@ -4,7 +4,7 @@ mod outline;
 mod request;
 
 pub use outline::outline;
-pub use request::{typed, unknown_fields};
+pub use request::typed;
 
 use sdk::describe::{Described, DescribedEndpoint, DescribedError, Field};
 use serde_json::{Value, json};

@@ -19,7 +19,7 @@ use wire::{Endpoint, Error, Format};
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
     services: LookupMap<&'static str, LookupMap<&'static str, Entry>>,
-    /// The endpoints that are open to end users, by service and name of the version.
+    /// The endpoints that are open to end users, by service and name.
     user_entries: LookupMap<(&'static str, &'static str), Arc<UserEntry>>,
     /// For each endpoint whose calls may belong in the audit log, the position of its service in `definitions`.
     audited: LookupMap<(&'static str, &'static str), usize>,
@@ -34,18 +34,17 @@ pub struct Catalogue {
     described: OnceLock<Vec<Described>>,
 }
 
-/// An endpoint with its later versions. Their schemas are compiled on first use, because compiling those of all
-/// endpoints would take most of a node's startup time.
+/// An endpoint. Its schemas are compiled on first use, because compiling those of all endpoints would take most of a
+/// node's startup time.
 struct Entry {
-    released: Endpoint,
-    extensions: Vec<Endpoint>,
+    endpoint: Endpoint,
     screen: Option<&'static Screen>,
     compiled: OnceLock<Arc<Operation>>,
 }
 
 impl Entry {
     fn operation(&self) -> &Arc<Operation> {
-        self.compiled.get_or_init(|| Arc::new(Operation::new(&self.released, &self.extensions, self.screen)))
+        self.compiled.get_or_init(|| Arc::new(Operation::built_in(self.endpoint.clone())))
     }
 }
 
@@ -62,8 +61,8 @@ impl Catalogue {
         by_name.insert(crate::accounts::SERVICE, entries(registry, None));
         let user_entries = services
             .iter()
-            .flat_map(|service| service.endpoints().filter_map(|called| Some((called, service.user_entry_of(called)?))))
-            .map(|(called, entry)| ((called.service, called.name), callable_entry(entry)))
+            .flat_map(|service| service.endpoints().filter_map(|called| service.user_entry(called.name)))
+            .map(|entry| ((entry.public.service, entry.public.name), callable_entry(entry)))
             .collect();
         let audited = (services.iter().enumerate())
             .flat_map(|(at, service)| service.audited_endpoints().map(move |name| ((service.name(), name), at)))
@@ -92,11 +91,11 @@ impl Catalogue {
     }
 
     /// Returns the screen that must admit a call of this sender, if there is one.
-    pub(super) fn screen(&self, endpoint: &Endpoint, sender: &Sender) -> Option<&'static Screen> {
-        if !sender.is_strict() && !endpoint.has(Property::ChangesDefinitions) {
+    pub(super) fn screen(&self, endpoint: &Endpoint, sender: &Sender, is_code: bool) -> Option<&'static Screen> {
+        if !is_code && sender.release.is_none() && !endpoint.has(Property::ChangesDefinitions) {
             return None;
         }
-        self.services.get(endpoint.service)?.get(endpoint.public_name())?.screen
+        self.services.get(endpoint.service)?.get(endpoint.name)?.screen
     }
 
     pub(super) fn shortcut(&self, endpoint: &Endpoint, active: Format) -> Option<Arc<Shortcut>> {
@@ -108,27 +107,18 @@ impl Catalogue {
         self.user_entries.get(&(endpoint.service, endpoint.name))
     }
 
-    /// Finds an endpoint by its exact service and endpoint names. It does not find extensions, which are the later
-    /// versions of a released endpoint.
+    /// Finds an endpoint by its exact service and endpoint names.
     pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<ResolvedEndpoint>> {
-        self.exact_operation(service, endpoint).map(|operation| operation.released())
+        self.exact_operation(service, endpoint).map(|operation| operation.resolved())
     }
 
     pub(crate) fn exact_operation(&self, service: &str, endpoint: &str) -> Option<&Arc<Operation>> {
         Some(self.services.get(service)?.get(endpoint)?.operation())
     }
 
-    /// Returns all versions of an endpoint that was found in this catalogue, as an [`Operation`].
+    /// Returns the [`Operation`] of an endpoint that was found in this catalogue.
     pub(crate) fn operation(&self, resolved: &ResolvedEndpoint) -> &Arc<Operation> {
-        self.services[resolved.endpoint.service][resolved.endpoint.public_name()].operation()
-    }
-
-    /// Like [`Catalogue::find`], but also finds an endpoint's later versions (extensions), which Rust callers name by
-    /// their request type.
-    pub(crate) fn find_any_version(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
-        let has_it = |entry: &&Entry| entry.extensions.iter().any(|extension| extension.name == endpoint);
-        let extension = || self.services.get(service)?.values().find(has_it)?.operation().extension(endpoint);
-        self.exact(service, endpoint).or_else(extension).map_or_else(|| self.find(service, endpoint), Ok)
+        self.services[resolved.endpoint.service][resolved.endpoint.name].operation()
     }
 
     /// Finds an endpoint by its exact names or by a common alternative spelling. The error suggests the nearest name.
@@ -145,7 +135,7 @@ impl Catalogue {
         // The first letter may be lowercase. The rest must match exactly.
         let mut letters = endpoint.chars();
         let capitalized: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
-        endpoints.get(capitalized.as_str()).map(|entry| entry.operation().released()).ok_or_else(|| {
+        endpoints.get(capitalized.as_str()).map(|entry| entry.operation().resolved()).ok_or_else(|| {
             let hint = did_you_mean(endpoint, sorted_names(endpoints));
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
@@ -179,16 +169,11 @@ fn callable_entry(entry: &UserEntry) -> Arc<UserEntry> {
     Arc::new(entry)
 }
 
-/// Groups the public endpoints of one service into operations. An operation is an endpoint with its later versions.
+/// Indexes the public endpoints of one service.
 fn entries(
     table: impl IntoIterator<Item = Endpoint>,
     screen: Option<&'static Screen>,
 ) -> LookupMap<&'static str, Entry> {
-    let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
-    let released = table.iter().filter(|endpoint| endpoint.extends.is_none());
-    let entry = |released: &Endpoint| {
-        let extensions = table.iter().filter(|other| other.extends == Some(released.name)).cloned().collect();
-        (released.name, Entry { released: released.clone(), extensions, screen, compiled: OnceLock::new() })
-    };
-    released.map(entry).collect()
+    let public = table.into_iter().filter(|endpoint| !endpoint.internal);
+    public.map(|endpoint| (endpoint.name, Entry { endpoint, screen, compiled: OnceLock::new() })).collect()
 }

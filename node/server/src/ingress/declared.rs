@@ -6,10 +6,9 @@ use super::{ResolvedEndpoint, json};
 use crate::accounts::callable;
 use crate::accounts::installations::{Installed, runs_main};
 use crate::described;
-use crate::suggest::did_you_mean;
 use bytes::Bytes;
 use sdk::EndUser;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use service_package::{
     CallReadOnlyRequest, CallRequest, CallResponse, CallStreamReadOnlyRequest, CallStreamRequest, Declaration,
 };
@@ -17,9 +16,7 @@ use service_support_guest::http::BODY_BYTES_MAX;
 use std::sync::{Arc, LazyLock};
 use wire::coerce::Coercer;
 use wire::endpoint::{TextCodec, decode, encode};
-use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind, Reason};
 
 const IS_STREAM: Reason = Reason::bad_request("is_stream");
@@ -80,8 +77,8 @@ pub(super) fn request_id_for(declared: Option<&Declared>, of_code: RequestId) ->
 
 /// Returns the handler under the id that its errors get.
 pub(super) fn resolved(id: String, declaration: &Declaration) -> Arc<ResolvedEndpoint> {
-    let (request, response) = (Coercer::of(&Value::Null), Coercer::of(&Value::Null));
-    Arc::new(ResolvedEndpoint { endpoint: handler(declaration), id, request, response, schema: 0 })
+    let response = Coercer::of(&Value::Null);
+    Arc::new(ResolvedEndpoint { endpoint: handler(declaration), id, response, schema: 0 })
 }
 
 impl Declared {
@@ -110,18 +107,6 @@ impl Declared {
             (true, true) => encode(&CallStreamReadOnlyRequest::default().call(call)),
         };
         encoded.map(Bytes::from)
-    }
-
-    /// Returns the fields that the schema neither names nor provides for, or refuses them in strict mode. The handler
-    /// still gets them, because released packages may read fields that they do not declare.
-    pub(super) fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
-        let outline = self.outline();
-        let all = described::unknown_fields(outline, request);
-        let Some(unknown) = all.first().filter(|_| strictness == Strictness::Strict) else { return Ok(all) };
-        let names = outline["properties"].as_object().into_iter().flat_map(Map::keys);
-        let hint = did_you_mean(unknown, names.map(String::as_str));
-        let detail = format!("unknown field `{unknown}`: strict mode refuses every unknown field{hint}");
-        Err(reasons::UNKNOWN_FIELD.refuse(detail))
     }
 
     /// Gives the values of a query or a form, which are all text, their declared types.

@@ -1,8 +1,7 @@
 //! Lets deployed code call the cluster's endpoints. Its calls take the same path as calls made with a token, and are
 //! checked against the code's scopes.
 
-use super::screening::EmptyFields;
-use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, declared, json, scopes};
+use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, declared, scopes};
 use crate::accounts::Caller;
 use crate::deadline::{time_for, time_for_call};
 use crate::request::IngressRequest;
@@ -20,8 +19,7 @@ use std::time::Instant;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
-use wire::{Error, Format, Key, Kind};
+use wire::{Error, Key, Kind};
 
 struct IngressGateway {
     /// The reference is weak to avoid a cycle: the ingress holds the node's resources, which include this gateway.
@@ -38,41 +36,23 @@ impl IngressGateway {
         self.ingress.upgrade().ok_or_else(|| reasons::STOPPING.refuse("the node is stopping"))
     }
 
-    fn send(
-        &self,
-        user: Option<Arc<EndUser>>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+    fn send(&self, user: Option<Arc<EndUser>>, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
         let ingress = self.ingress();
         Box::pin(async move {
-            let mut ignored = vec![];
-            let entered = match ingress {
-                Ok(ingress) => enter(&ingress, user, sender, call, false, &mut ignored).await,
-                Err(error) => Err(error),
-            };
-            let reply = entered.and_then(|entered| match entered {
+            match enter(&*ingress?, user, call, false).await? {
                 (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => resolved.printed(&reply),
                 (_, IngressResponse::Items(_)) => {
                     Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
                 }
-            });
-            (reply, ignored)
+            }
         })
     }
 
-    fn open(
-        &self,
-        user: Option<Arc<EndUser>>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, Result<Pieces, Error>> {
+    fn open(&self, user: Option<Arc<EndUser>>, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         let ingress = self.ingress();
         Box::pin(async move {
             let (ingress, of_package) = (ingress?, wire::installation::split(&call.account).map(|_| call.clone()));
-            let (resolved, IngressResponse::Items(items)) =
-                enter(&ingress, user, sender, call, true, &mut vec![]).await?
-            else {
+            let (resolved, IngressResponse::Items(items)) = enter(&ingress, user, call, true).await? else {
                 return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
             };
             Ok(match of_package {
@@ -85,50 +65,19 @@ impl IngressGateway {
 
 impl Gateway for IngressGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
-        let calling = self.call_and_report(call);
-        Box::pin(async { calling.await.0 })
+        self.send(None, call)
     }
 
-    fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
-        let find = |ingress: Arc<IngressState>| {
-            let operation = ingress.catalogue.operation(ingress.catalogue.built_in(&call.service, &call.endpoint)?);
-            operation.unknown_fields(&json::body(call.json.as_bytes()).ok()?, Strictness::Lenient).ok()
-        };
-        self.ingress().ok().and_then(find).unwrap_or_default()
-    }
-
-    fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        self.call_as(Sender::default(), call)
-    }
-
-    fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        self.send(None, sender, call)
-    }
-
-    fn call_for(
-        &self,
-        user: Arc<EndUser>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
-        self.send(Some(user), sender, call)
+    fn call_for(&self, user: Arc<EndUser>, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
+        self.send(Some(user), call)
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
-        self.stream_as(Sender::default(), call)
+        self.open(None, call)
     }
 
-    fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
-        self.open(None, sender, call)
-    }
-
-    fn stream_for(
-        &self,
-        user: Arc<EndUser>,
-        sender: Sender,
-        call: GuestCall,
-    ) -> BoxFuture<'static, Result<Pieces, Error>> {
-        self.open(Some(user), sender, call)
+    fn stream_for(&self, user: Arc<EndUser>, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
+        self.open(Some(user), call)
     }
 
     fn upload(
@@ -208,9 +157,8 @@ async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {
 async fn ran_on_another_entity(ingress: &IngressState, call: GuestCall) -> Result<bool, Error> {
     let key = || -> Result<Key, Error> {
         let found = ingress.catalogue.find(&call.service, &call.endpoint)?;
-        let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
-        let (resolved, body) = operation.select(json::body(call.json.as_bytes())?, active, false)?;
-        if resolved.endpoint.kind == Kind::Command { (resolved.endpoint.key_of)(&body) } else { Ok(Key::None) }
+        let body = ingress.catalogue.operation(found).read_text(&call.json)?;
+        if found.endpoint.kind == Kind::Command { (found.endpoint.key_of)(&body) } else { Ok(Key::None) }
     };
     // A request that is not valid gets its error when it is sent.
     let Ok(Key::Entity(entity)) = key() else { return Ok(false) };
@@ -245,7 +193,7 @@ async fn authorize(
         Some(address) => Box::pin(ingress.resolve(&caller, address)).await?,
         None => (caller, ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?).clone()),
     };
-    let found = operation.released();
+    let found = operation.resolved();
     let allowed = match user {
         Some(_) => ingress.authorize(&caller, &found.endpoint).and(caller.route().may_act_for_user(&found.endpoint)),
         None => caller.may(&found.endpoint),
@@ -266,15 +214,13 @@ fn while_authorized(ingress: Arc<IngressState>, call: GuestCall, items: Pieces) 
 async fn enter(
     ingress: &IngressState,
     user: Option<Arc<EndUser>>,
-    sender: Sender,
     call: GuestCall,
     is_stream: bool,
-    ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let arrived = Instant::now();
     let (caller, operation) = authorize(ingress, user, &call).await?;
-    let mut caller = caller.with_sender(sender);
-    let found = operation.released();
+    let caller = caller.with_sender(Sender { release: call.release });
+    let found = operation.resolved();
     if !is_stream && declared::is_stream(&found.endpoint) {
         return Err(declared::refuse_as_stream().at(&found.id));
     }
@@ -285,36 +231,23 @@ async fn enter(
         };
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
-    let active = ingress.status.active_format();
-    let request_id = request_id(&call.request_id, active);
+    let request_id = request_id(&call.request_id);
     let request_id = declared::request_id_for(operation.declared(), request_id).map_err(|error| error.at(&found.id))?;
     let deadline = arrived + time_for_call(&found.endpoint, &request_id, Some(call.time));
-    let mut empty = EmptyFields::default();
-    let (resolved, body) = match operation.select_text(&call.json, active) {
-        Some(selected) => selected,
-        None => {
-            let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
-            let mut operation = operation.clone();
-            empty = ingress.apply_edition(&mut caller, &mut operation, &request, deadline, false).await?;
-            operation.restrict_integers(&mut request, active);
-            *ignored = operation.unknown_fields(&request, caller.strictness())?;
-            ignored.extend(empty.labelled());
-            operation.select(request, active, false)?
-        }
-    };
+    let body = operation.read_text(&call.json)?;
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    let (mut response, failed_at) = ingress.enter_detailed(&resolved, request).await;
-    if let Ok(IngressResponse::Reply(reply)) = &mut response {
-        empty.warn(&resolved, reply);
-    }
-    Ok((resolved, response.map_err(|error| super::failed_at::for_guest(error, failed_at, active))?))
+    Ok((found.clone(), ingress.enter(found, request).await.map_err(for_guest)?))
+}
+
+/// Returns an error as deployed code sees it. Only a refusal keeps its details.
+pub(super) fn for_guest(error: Error) -> Error {
+    if error.code < 500 { error } else { error.without_details() }
 }
 
 fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, Items, u64)| async move {
         items.taker().took(taken);
         let item = items.recv().await.transpose();
-        let for_guest = |error| super::failed_at::for_guest(error, items.failed_at(), resolved.endpoint.since);
         let Some(item) = item.map_err(for_guest)? else { return Ok(None) };
         Ok(Some((resolved.printed(&item)?.into_bytes(), (resolved, items, 1))))
     };
@@ -322,21 +255,21 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
 }
 
 /// Converts the request id of a [`GuestCall`].
-pub(super) fn request_id(text: &str, active: Format) -> RequestId {
+pub(super) fn request_id(text: &str) -> RequestId {
     match Invoker::split(text) {
         (_, "") => RequestId::None,
         (_, id) if text.starts_with(FOR_VISITOR) => CallId::guest(id, Origin::EndUser).into(),
-        (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
+        (invoker, id) => CallId::guest(id, origin(invoker)).into(),
     }
 }
 
 /// Returns the [`Origin`] for the request ids of calls that deployed code makes. The origin determines how long a reply
 /// is stored, so it is chosen to keep the replies for as long as the code's invocation may be retried.
-fn origin(invoker: Invoker, active: Format) -> Origin {
+fn origin(invoker: Invoker) -> Origin {
     match invoker {
-        Invoker::Session if active >= Format::V5 => Origin::Session,
-        Invoker::Trigger if active >= Format::V5 => Origin::Job,
-        _ => Origin::Guest,
+        Invoker::Session => Origin::Session,
+        Invoker::Trigger => Origin::Job,
+        Invoker::Caller => Origin::Guest,
     }
 }
 
@@ -345,10 +278,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn since_format_5_replies_to_deployed_code_are_kept_as_long_as_its_invocation_may_be_retried() {
+    fn replies_to_deployed_code_are_kept_as_long_as_its_invocation_may_be_retried() {
         for invoker in [Invoker::Caller, Invoker::Session, Invoker::Trigger] {
-            assert_eq!(origin(invoker, Format::V5).retention(), invoker.retention());
-            assert_eq!(origin(invoker, Format::V4), Origin::Guest);
+            assert_eq!(origin(invoker).retention(), invoker.retention());
         }
     }
 }

@@ -6,12 +6,9 @@
 
 pub mod catalogue;
 mod declared;
-mod failed_at;
 pub(crate) mod gateway;
 pub mod http;
-mod integer_ids;
 pub mod json;
-mod never_empty;
 mod operation;
 mod recent;
 mod resolved;
@@ -50,7 +47,6 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::ids::{ClusterId, NodeId};
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Reason};
@@ -105,7 +101,6 @@ pub struct Items {
     user: Option<Box<StreamUser>>,
     session: Box<end_users::sessions::SessionWatch>,
     resolved: Arc<ResolvedEndpoint>,
-    failed_at: Box<FailedAt>,
     _held: Box<(Permit, Option<Share>)>,
 }
 
@@ -114,19 +109,7 @@ impl Items {
     /// method is cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
         let item = self.recv_while_trusted().await?;
-        Some(item.map_err(|error| self.end_with(error)))
-    }
-
-    fn end_with(&mut self, mut error: Error) -> Error {
-        if declared::is_stream(&self.resolved.endpoint) {
-            (error, *self.failed_at) = FailedAt::detach(error);
-        }
-        self.resolved.ending(error)
-    }
-
-    /// Returns what a handler has attached to the refusal that ended the stream.
-    fn failed_at(&self) -> FailedAt {
-        FailedAt::clone(&self.failed_at)
+        Some(item.map_err(|error| self.resolved.ending(error)))
     }
 
     async fn recv_while_trusted(&mut self) -> Option<Result<Bytes, Error>> {
@@ -158,7 +141,7 @@ impl Items {
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
         let item =
             self.caller.check_now().ok().filter(|()| !self.has_user_changed()).and_then(|()| self.items.ready())?;
-        Some(item.map_err(|error| self.end_with(error)))
+        Some(item.map_err(|error| self.resolved.ending(error)))
     }
 
     /// Returns a handle for reporting how many items the reader has taken.
@@ -172,27 +155,16 @@ impl IngressState {
     pub fn enter(
         &self,
         resolved: &Arc<ResolvedEndpoint>,
-        call: IngressRequest,
-    ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
-        self.enter_detailed(resolved, call).map(|(answer, _)| answer)
-    }
-
-    /// Works like [`IngressState::enter`], and also returns the part of the request at which the call failed.
-    fn enter_detailed(
-        &self,
-        resolved: &Arc<ResolvedEndpoint>,
         mut call: IngressRequest,
-    ) -> impl Future<Output = (Result<IngressResponse, Error>, FailedAt)> + Send + use<> {
+    ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
         let mut observed = self.calls.begin(&resolved.endpoint, &mut call);
-        let (service, active) = (resolved.endpoint.service, self.status.active_format());
-        call.trace = observed.context(active);
+        call.trace = observed.context();
         // The future is large, so it is boxed before it is moved.
-        let mut pending = observed.collect_reads(|| Box::pin(self.admit_and_dispatch(resolved, call, active)));
+        let mut pending = observed.collect_reads(|| Box::pin(self.admit_and_dispatch(resolved, call)));
         async move {
             let answer = poll_fn(|waker| observed.collect_reads(|| pending.as_mut().poll(waker))).await;
-            let (answer, failed_at) = failed_at::detach(answer, service, active);
-            observed.end(answer.as_ref().err(), &failed_at);
-            (answer, failed_at)
+            observed.end(answer.as_ref().err());
+            answer
         }
     }
 
@@ -200,10 +172,10 @@ impl IngressState {
         &self,
         resolved: &Arc<ResolvedEndpoint>,
         call: IngressRequest,
-        active: Format,
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
         let counted = if charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { mut caller, request_id, deadline, trace, body, stale_ok } = call;
+        let active = self.status.active_format();
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
             if request_id != RequestId::None && declared::is_stream(&resolved.endpoint) {
                 return Err(declared::refuse_as_stream());
@@ -215,7 +187,8 @@ impl IngressState {
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
         let restore_steps = self.catalogue.restore_steps.clone();
         let shortcut = self.catalogue.shortcut(&endpoint, active);
-        let screen = self.catalogue.screen(&endpoint, caller.sender()).map(|it| (it, self.catalogue.recent.clone()));
+        let screen = self.catalogue.screen(&endpoint, caller.sender(), caller.is_guest());
+        let screen = screen.map(|it| (it, self.catalogue.recent.clone()));
         let workers = self.access.for_workers(&endpoint);
         let mut call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
@@ -233,15 +206,14 @@ impl IngressState {
             let runs_as = if query.is_some() { Kind::Query } else { runs_as };
             let mut share = caller.admit(&call, runs_as).await?;
             if let Some((screen, recent)) = screen {
-                let screening =
-                    Screening { recent: Some(&recent), ..Screening::of(&*dispatcher, &caller, active, deadline) };
+                let screening = Screening::of(&*dispatcher, &recent, &caller, deadline);
                 Box::pin(screening.admit(screen, &caller, &call)).await.map_err(at_endpoint)?;
             }
             if let Some(detail) = system::audit_detail(&call, &restore_steps).map_err(at_endpoint)? {
-                interceptor::record(&dispatcher, &caller, active, &call, &detail);
+                interceptor::record(&dispatcher, &caller, &call, &detail);
             }
             if let Some(target) = target {
-                Box::pin(interceptor::record_first(&dispatcher, &caller, active, &call, target)).await;
+                Box::pin(interceptor::record_first(&dispatcher, &caller, &call, target)).await;
             }
             let dispatcher = match &share {
                 Some(share) if runs_as == Kind::Handler => share.for_handler(dispatcher),
@@ -251,9 +223,7 @@ impl IngressState {
                 .then(|| Box::new(StreamUser::new(caller.end_user(), &call, dispatcher.clone())));
             let pending = match query {
                 Some(query) => shortcut::run(&dispatcher, share.as_mut(), query, call).left_future(),
-                None => {
-                    interceptor::dispatch(&dispatcher, &meter, &caller, active, user_entry, call, key).right_future()
-                }
+                None => interceptor::dispatch(&dispatcher, &meter, &caller, user_entry, call, key).right_future(),
             };
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
@@ -269,7 +239,6 @@ impl IngressState {
                         user,
                         session: Box::default(),
                         resolved: resolved.clone(),
-                        failed_at: Box::default(),
                         _held: Box::new((permit, share)),
                     })
                 }
@@ -295,7 +264,7 @@ impl IngressState {
     fn refused(&self, caller: &Caller, operation: &Operation, error: &Error) {
         match operation.declared() {
             Some(declared) => self.calls.refused_by_name(caller, &declared.installed.name, &declared.name, error),
-            None => self.calls.refused(caller, &operation.released().endpoint, error),
+            None => self.calls.refused(caller, &operation.resolved().endpoint, error),
         }
     }
 

@@ -1,17 +1,15 @@
-//! An endpoint with its compiled schemas, which convert its requests and replies.
+//! An endpoint with the compiled schema that converts its replies.
 
-use bytes::Bytes;
 use serde_json::Value;
-use wire::coerce::{Coercer, Origin};
+use wire::coerce::Coercer;
 use wire::error::reasons;
-use wire::{Endpoint, Error, Format, Outcome};
+use wire::{Endpoint, Error, Outcome};
 
 /// One endpoint, ready to be called.
 pub struct ResolvedEndpoint {
     pub endpoint: Endpoint,
     /// The endpoint's id, such as `wallet.credit`.
     pub id: String,
-    pub request: Coercer,
     pub response: Coercer,
     /// The [`Endpoint::schema_hash`]. A binary body is accepted only if it has the same hash.
     pub schema: u64,
@@ -21,18 +19,10 @@ impl ResolvedEndpoint {
     pub fn of(endpoint: Endpoint) -> ResolvedEndpoint {
         ResolvedEndpoint {
             id: endpoint.id(),
-            request: Coercer::of(&(endpoint.request)()),
-            response: Coercer::of(&without_optional_fields((endpoint.response)())),
+            response: Coercer::of(&(endpoint.response)()),
             schema: (endpoint.schema_hash)(),
             endpoint: super::worker_text::with_codec(endpoint),
         }
-    }
-
-    /// Converts a caller's JSON into the binary request that the service reads.
-    pub fn body(&self, mut json: Value) -> Result<Bytes, Error> {
-        wire::exact::restrict(&mut json, &self.request, Format::V4);
-        let strict = self.request.coerce(json, Origin::Json).map_err(|error| Error::from(error).at(&self.id))?;
-        (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
 
     /// Gives an error this endpoint's id, unless it has one. The handler that runs a package's endpoints is never named.
@@ -66,17 +56,4 @@ impl ResolvedEndpoint {
         })?;
         Ok(self.response.render(strict))
     }
-}
-
-/// Removes the nested fields that declare `x-commons-since` from a reply's schema, so that they get no zero value.
-/// The CLI of release 0.1.3 compares whole interfaces, and would take each such value for a change.
-fn without_optional_fields(mut schema: Value) -> Value {
-    if let Some(Value::Object(types)) = schema.get_mut("$defs") {
-        for nested in types.values_mut() {
-            if let Some(Value::Object(fields)) = nested.get_mut("properties") {
-                fields.retain(|_, field| field.get("x-commons-since").is_none());
-            }
-        }
-    }
-    schema
 }

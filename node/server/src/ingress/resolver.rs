@@ -115,7 +115,7 @@ impl Address<'_> {
                 rights.route = rights.route.for_worker(rights.scopes)?;
             }
         }
-        let found = catalogue.find_any_version(self.service.unwrap_or_default(), self.endpoint)?;
+        let found = catalogue.find(self.service.unwrap_or_default(), self.endpoint)?;
         Ok((rights.route, catalogue.operation(found).clone()))
     }
 
@@ -195,7 +195,7 @@ impl IngressState {
             known.extend(self.access.installation(caller.host(), name, |_| true).await?);
         }
         let scopes = caller.scopes();
-        let user = caller.is_end_user().then(|| Arc::new(caller.end_user_with_ip(self.status.active_format())));
+        let user = caller.is_end_user().then(|| Arc::new(caller.end_user_with_ip()));
         let rights = Rights { route: caller.route().clone(), scopes: &scopes, user };
         let (route, operation) = address.resolve(&self.catalogue, rights, &known).inspect_err(|error| {
             if let (Some(name), None, 401 | 403) = (address.installation, address.service, error.code) {

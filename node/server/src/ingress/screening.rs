@@ -1,7 +1,6 @@
 //! Applies a service's [screen](sdk::screen) to a call. Every listener, the gateway and `commons test` share this.
 
 use super::recent::{Question, RecentReplies};
-use super::{IngressState, Operation, ResolvedEndpoint, never_empty};
 use crate::accounts::installations::Route;
 use crate::accounts::{self, Caller};
 use actors::call::{Answer, Call, Dispatch};
@@ -10,14 +9,13 @@ use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use sdk::screen::{Ingress, Screen, Sender};
-use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode};
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Format, Outcome};
+use wire::{Endpoint, Error, Outcome};
 
 /// The call on whose behalf a screen asks.
 pub(super) struct Screening<'a> {
@@ -28,40 +26,27 @@ pub(super) struct Screening<'a> {
     pub route: &'a Route,
     pub scopes: Cow<'a, [String]>,
     pub sender: &'a Sender,
-    pub active: Format,
+    pub is_deployed_code: bool,
     pub deadline: Instant,
-    pub stale_ok: bool,
 }
 
 impl<'a> Screening<'a> {
-    pub fn of(dispatcher: &'a dyn Dispatch, caller: &'a Caller, active: Format, deadline: Instant) -> Screening<'a> {
-        let (account, route, scopes) = (caller.account(), caller.route(), caller.scopes());
+    pub fn of(
+        dispatcher: &'a dyn Dispatch,
+        recent: &'a RecentReplies,
+        caller: &'a Caller,
+        deadline: Instant,
+    ) -> Screening<'a> {
         Screening {
             dispatcher,
-            recent: None,
-            account,
-            route,
-            scopes,
+            recent: Some(recent),
+            account: caller.account(),
+            route: caller.route(),
+            scopes: caller.scopes(),
             sender: caller.sender(),
-            active,
+            is_deployed_code: caller.is_guest(),
             deadline,
-            stale_ok: false,
         }
-    }
-
-    /// Replaces `operation` with the one that reads this request, and returns the empty fields that it will ignore.
-    pub async fn choose(&self, operation: &mut Arc<Operation>, request: &Value) -> Result<EmptyFields, Error> {
-        let Some(screen) = operation.screen_for(request) else {
-            return EmptyFields::declared(operation, request, self.sender);
-        };
-        let released = operation.released();
-        if !(screen.is_exact)(self, &released.endpoint, request).await.map_err(|error| error.at(&released.id))? {
-            let paths = operation.versions().map(|versions| screen.empty_fields(versions, request));
-            return Ok(EmptyFields(paths.unwrap_or_default()));
-        }
-        *operation = operation.with_all_extensions().clone();
-        operation.versions().map_or(Ok(()), |versions| screen.check_exactly(versions, request))?;
-        Ok(EmptyFields::default())
     }
 
     /// Applies [`Screen::admit`]. A write that succeeded before its release became outdated passes, so that its retry
@@ -82,20 +67,16 @@ impl<'a> Screening<'a> {
         Ok(decode::<OutcomeResponse>(&reply)?.calls.iter().any(|done| done.error.0.is_null()))
     }
 
-    fn call(&self, endpoint: Endpoint, body: Bytes) -> Call {
-        Call {
+    async fn send(&self, endpoint: Endpoint, body: Bytes) -> Result<Bytes, Error> {
+        let call = Call {
             account: self.account.clone(),
-            endpoint,
+            endpoint: accounts::callable(endpoint),
             request_id: RequestId::None,
             deadline: self.deadline,
             trace: Default::default(),
             body,
-            stale_ok: self.stale_ok,
-        }
-    }
-
-    async fn send(&self, endpoint: Endpoint, body: Bytes) -> Result<Bytes, Error> {
-        let call = self.call(accounts::callable(endpoint), body);
+            stale_ok: false,
+        };
         let as_own = |error: Error| Error { id: String::new(), outcome: Outcome::NotRun, ..error };
         match self.dispatcher.call(call).await.map_err(as_own)? {
             Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
@@ -105,87 +86,28 @@ impl<'a> Screening<'a> {
 }
 
 impl Ingress for Screening<'_> {
-    fn query(&self, endpoint: Endpoint, body: Bytes, max_age: Duration) -> BoxFuture<'_, Result<Option<Bytes>, Error>> {
+    fn query(&self, endpoint: Endpoint, body: Bytes, max_age: Duration) -> BoxFuture<'_, Result<Bytes, Error>> {
         Box::pin(async move {
-            if self.active < endpoint.since {
-                return Ok(None);
-            }
             let Some(recent) = self.recent.filter(|_| !max_age.is_zero()) else {
-                return self.send(endpoint, body).await.map(Some);
+                return self.send(endpoint, body).await;
             };
             let account = self.account.clone();
             let question = Question { account, service: endpoint.service, endpoint: endpoint.name, body };
             if let Some(reply) = recent.get(&question, max_age) {
-                return Ok(Some(reply));
+                return Ok(reply);
             }
             let asked = Instant::now();
             let reply = self.send(endpoint, question.body.clone()).await?;
             recent.insert(question, asked, &reply);
-            Ok(Some(reply))
+            Ok(reply)
         })
     }
 
     fn may_call(&self, endpoint: &Endpoint) -> Result<(), Error> {
         self.route.allow_indirect(&self.scopes, endpoint)
     }
-}
 
-impl IngressState {
-    /// Works like [`Screening::choose`], but applies the caller's quotas before it looks up an edition.
-    pub(super) async fn apply_edition(
-        &self,
-        caller: &mut Caller,
-        operation: &mut Arc<Operation>,
-        request: &Value,
-        deadline: Instant,
-        stale_ok: bool,
-    ) -> Result<EmptyFields, Error> {
-        if operation.screen_for(request).is_none() {
-            return EmptyFields::declared(operation, request, caller.sender());
-        }
-        // Few calls come here, so the others do not carry this large future.
-        Box::pin(async move {
-            let active = self.status.active_format();
-            let screening = Screening { stale_ok, ..Screening::of(&*self.dispatch, caller, active, deadline) };
-            let call = screening.call(operation.released().endpoint.clone(), Bytes::new());
-            caller.admit_early(&call).await?;
-            let screening = Screening { stale_ok, ..Screening::of(&*self.dispatch, caller, active, deadline) };
-            screening.choose(operation, request).await
-        })
-        .await
-    }
-}
-
-/// The paths of the fields that a request gives as null or empty, and that count as left out without an edition.
-#[derive(Default)]
-pub struct EmptyFields(pub Vec<String>);
-
-impl EmptyFields {
-    /// Checks a request that needs no screen for the fields that its endpoint declares as [never empty](never_empty).
-    fn declared(operation: &Operation, request: &Value, sender: &Sender) -> Result<EmptyFields, Error> {
-        operation
-            .versions()
-            .map_or(Ok(vec![]), |versions| never_empty::check(versions, request, sender))
-            .map(EmptyFields)
-    }
-
-    /// Returns the paths as they appear among unknown fields in a text for people.
-    pub fn labelled(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|path| format!("{path} (empty)"))
-    }
-
-    /// Adds a warning about each field to a reply, if its type has `warnings`.
-    pub fn warn(&self, resolved: &ResolvedEndpoint, reply: &mut Bytes) {
-        let warned = || {
-            let mut json = (resolved.endpoint.response_to_json)(reply).ok()?;
-            let warning = |path| Value::from(format!("{path}: it is null or empty, so the call runs without it"));
-            json.get_mut("warnings")?.as_array_mut()?.extend(self.0.iter().map(warning));
-            (resolved.endpoint.response_from_json)(json).ok()
-        };
-        if !self.0.is_empty()
-            && let Some(warned) = warned()
-        {
-            *reply = warned.into();
-        }
+    fn is_deployed_code(&self) -> bool {
+        self.is_deployed_code
     }
 }

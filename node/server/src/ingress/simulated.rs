@@ -15,12 +15,8 @@ use service_support_guest::gateway::Pieces;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
-use wire::{Error, Format, Formats, Kind, installation};
-
-const ACTIVE: Format = Formats::KNOWN.newest;
+use wire::{Error, Kind, installation};
 
 /// A call of an authenticated caller.
 pub struct Request {
@@ -31,7 +27,6 @@ pub struct Request {
     pub user: Option<EndUser>,
     /// The nesting depth: how many guests (users' functions or apps) are waiting for this call to return.
     pub depth: u32,
-    pub strictness: Strictness,
     pub sender: Sender,
     pub service: String,
     pub endpoint: String,
@@ -44,22 +39,12 @@ pub struct Request {
 
 /// Returns the request id of a call that a user's function or app makes.
 pub fn guest_request_id(request_id: &str) -> RequestId {
-    gateway::request_id(request_id, ACTIVE)
+    gateway::request_id(request_id)
 }
 
 /// Makes a call, and returns the JSON of its reply.
 pub async fn call(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<String, Error> {
-    call_and_report(catalogue, dispatcher, request, &mut vec![]).await
-}
-
-/// Works like [`call`], and also lists the fields that the call ignores.
-pub async fn call_and_report(
-    catalogue: &Catalogue,
-    dispatcher: &dyn Dispatch,
-    request: Request,
-    ignored: &mut Vec<String>,
-) -> Result<String, Error> {
-    match enter(catalogue, dispatcher, request, false, ignored).await? {
+    match enter(catalogue, dispatcher, request, false).await? {
         (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => resolved.printed(&reply),
         (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
@@ -67,15 +52,13 @@ pub async fn call_and_report(
 
 /// Opens a stream, and returns its items as JSON.
 pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
-    let (resolved, Answer::Items(items)) = enter(catalogue, dispatcher, request, true, &mut vec![]).await? else {
+    let (resolved, Answer::Items(items)) = enter(catalogue, dispatcher, request, true).await? else {
         return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
         items.took(taken);
         let item = items.recv().await.transpose();
-        let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
-        let item = item.map_err(FailedAt::detach).map_err(for_guest);
-        let Some(item) = item.map_err(|error| resolved.ending(error))? else {
+        let Some(item) = item.map_err(|error| resolved.ending(gateway::for_guest(error)))? else {
             return Ok(None);
         };
         Ok(Some((json::print(&resolved.shown(&item)?).into_bytes(), (resolved, items, 1))))
@@ -109,11 +92,10 @@ async fn enter(
     dispatcher: &dyn Dispatch,
     request: Request,
     is_stream: bool,
-    ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, Answer), Error> {
     let (route, operation) = resolve(catalogue, dispatcher, &request).await?;
-    let Request { account, scopes, user, depth, strictness, sender, json, request_id, now, time, .. } = request;
-    let found = operation.released();
+    let Request { account, scopes, user, depth, sender, json, request_id, now, time, .. } = request;
+    let found = operation.resolved();
     let mut entry = catalogue.user_entry(&found.endpoint);
     match user.as_ref().filter(|_| operation.declared().is_none()) {
         Some(user) => {
@@ -148,7 +130,7 @@ async fn enter(
     // A test, like a client without a timeout, does not shorten a function's time.
     let asked = if depth == 0 && runs_function(&found.endpoint) { FUNCTION_DEADLINE_MAX } else { time };
     let time = time_for_call(&found.endpoint, &request_id, Some(asked));
-    let mut value = json::body(json.as_bytes()).map_err(at_endpoint)?;
+    let (endpoint, body) = (found.endpoint.clone(), operation.read_text(&json)?);
     let account = route.account().cloned().unwrap_or_else(|| installation::host(&account).into());
     let screening = Screening {
         dispatcher,
@@ -157,24 +139,13 @@ async fn enter(
         account: &account,
         route: &route,
         scopes: scopes.as_slice().into(),
-        active: ACTIVE,
+        is_deployed_code: depth > 0,
         deadline: now + time,
-        stale_ok: false,
     };
-    let mut operation = operation.clone();
-    let empty = screening.choose(&mut operation, &value).await?;
-    operation.restrict_integers(&mut value, ACTIVE);
-    *ignored = operation.unknown_fields(&value, if sender.is_strict() { Strictness::Strict } else { strictness })?;
-    ignored.extend(empty.labelled());
-    let (resolved, body) = operation.select(value, ACTIVE, false)?;
-    let endpoint = resolved.endpoint.clone();
-    route.allow(&scopes, &endpoint)?;
     check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(at_endpoint)?;
-    if let Some(screen) = catalogue.screen(&endpoint, &sender) {
+    if let Some(screen) = catalogue.screen(&endpoint, &sender, screening.is_deployed_code) {
         (screen.admit)(&screening, &sender, &endpoint, &body).await.map_err(at_endpoint)?;
     }
-    // Each version of an endpoint can have its own function for end users.
-    let entry = entry.and(catalogue.user_entry(&endpoint));
     // Code derives its request ids from one that is already separate for each user.
     let request_id = match user.as_ref().filter(|_| depth == 0) {
         Some(user) => end_users::request_ids::separate(user, &endpoint, &body, request_id).map_err(at_endpoint)?,
@@ -185,18 +156,14 @@ async fn enter(
     route.allow_request(&scopes, &call)?;
     call = route.confine(call)?;
     if guest::takes_context(&call.endpoint) {
-        call = guest::add_context(call, route.scopes(scopes), depth, time, ACTIVE)?;
+        call = guest::add_context(call, route.scopes(scopes), depth, time)?;
     }
-    let mut answer = match entry {
+    let answer = match entry {
         Some(entry) => {
-            let user = user.unwrap_or_else(|| EndUser::default().token("root".into()));
+            let user = user.unwrap_or_else(|| EndUser::default().token("root".into()).is_server(true));
             end_users::run(dispatcher, entry, user, call).await
         }
         None => dispatcher.call(call).await,
     };
-    if let Ok(Answer::Reply(reply)) = &mut answer {
-        empty.warn(&resolved, reply);
-    }
-    let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
-    Ok((resolved, answer.map_err(FailedAt::detach).map_err(for_guest).map_err(|error| found.identify(error))?))
+    Ok((found.clone(), answer.map_err(|error| found.identify(gateway::for_guest(error)))?))
 }

@@ -73,7 +73,7 @@ async fn a_handler_is_dispatched_under_the_fairness_limit_of_its_account() {
             request_id: RequestId::None,
             deadline: Instant::now() + DEADLINE_DEFAULT,
             trace: Trace::default(),
-            body: resolved.body(serde_json::json!({"key": "k"})).unwrap(),
+            body: resolved.endpoint.read_json(serde_json::json!({"key": "k"})).unwrap().into(),
             stale_ok: false,
         };
         assert!(ingress.enter(resolved, call).await.is_ok());

@@ -29,7 +29,7 @@ use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, FailedAt};
+use wire::{Endpoint, Error};
 
 /// The most calls per second that are traced at their caller's request. Any account may request tracing, so the limit
 /// keeps it from slowing the node down.
@@ -345,14 +345,14 @@ impl Observed {
 
     /// Records the result of the call.
     #[inline]
-    pub fn end(mut self, error: Option<&Error>, failed_at: &FailedAt) {
+    pub fn end(mut self, error: Option<&Error>) {
         let request = || self.request.as_ref().and_then(|body| (self.endpoint.request_to_json)(body).ok());
-        if let Some(refusal) = error.and_then(|error| refusal::of(&self.endpoint, error, failed_at, request)) {
+        if let Some(refusal) = error.and_then(|error| refusal::of(&self.endpoint, error, request)) {
             self.record.set(Field::Table, &refusal.table);
             self.record.set(Field::Rule, &refusal.rule);
         }
         self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
-        self.is_refused_by_guest = matches!(failed_at.status, Some(400..500));
+        self.is_refused_by_guest = matches!(error.and_then(Error::failed_status), Some(400..500));
     }
 
     fn has_failed(&self, code: u16) -> bool {

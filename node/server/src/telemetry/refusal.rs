@@ -23,21 +23,17 @@ pub(super) fn needs_request(endpoint: &Endpoint) -> bool {
 }
 
 /// Returns the rule behind an error, if a rule caused it.
-pub(super) fn of(
-    endpoint: &Endpoint,
-    error: &Error,
-    failed_at: &FailedAt,
-    request: impl FnOnce() -> Option<Value>,
-) -> Option<Refusal> {
+pub(super) fn of(endpoint: &Endpoint, error: &Error, request: impl FnOnce() -> Option<Value>) -> Option<Refusal> {
     if !error.is(&NOT_ALLOWED) && error.reason != "protected_field" {
         return None;
     }
+    let failed_at = error.failed_at.clone().unwrap_or_default();
     let (table, rule) = if endpoint.has(Property::HasTables) {
-        of_db(endpoint.name, failed_at, &request()?)?
+        of_db(endpoint.name, &failed_at, &request()?)?
     } else if endpoint.has(Property::HasIndexRules) {
         (request()?["index"].as_str()?.into(), "read".into())
     } else if endpoint.has(Property::HasFileRules) {
-        (String::new(), failed_at.rule.clone()?)
+        (String::new(), failed_at.rule?)
     } else {
         return None;
     };

@@ -60,8 +60,7 @@ fn only_byte_fields_and_base64_fields_get_a_text_file_as_base64() {
         ("image", "Upload", "base64", "YWJj"),
         ("qr", "Generate", "logo", "YWJj"),
     ] {
-        let operation = catalogue.operation(catalogue.exact(service, endpoint).unwrap());
-        let schema = (operation.newest().endpoint.request)();
+        let schema = (catalogue.exact(service, endpoint).unwrap().endpoint.request)();
         assert_eq!(field_value(&schema, path, b"abc"), value, "{service}.{endpoint} {path}");
         assert_eq!(field_value(&schema, path, PNG), STANDARD.encode(PNG));
     }

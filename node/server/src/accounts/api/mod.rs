@@ -1,9 +1,7 @@
 //! The public endpoints of the `account` service, with their request and response types.
 
-mod identity;
 mod recent;
 
-pub use identity::*;
 pub use recent::*;
 
 use schemars::JsonSchema;
@@ -13,26 +11,21 @@ use wire::{Reason, Rfc3339 as Time, endpoints};
 
 endpoints! { account:
     [NeedsNoScope] Local Whoami(WhoamiRequest) -> Actor;
-    extends(WhoamiRequest) since(wire::Format::V7) Local WhoamiV2(WhoamiV2Request) -> WhoamiV2Response;
     [ChangesDefinitions] Command Create(CreateRequest) -> Account, key account;
     [ChangesDefinitions] frees Command Update(UpdateRequest) -> Account, key account;
-    extends(UpdateRequest) since(wire::Format::V6) frees Command UpdateV2(UpdateV2Request) -> Account, key account;
     [SelfService] Query Read(ReadRequest) -> Account, key account;
     Gather List(ListRequest) -> ListResponse, page(accounts: Account, 100..1000);
     [ChangesDefinitions] frees Command Delete(DeleteRequest) -> Account, key account;
     [SelfService, RevealsCredentials, ChangesDefinitions, ReplyKeptFor(600)]
     sensitive Command CreateToken(CreateTokenRequest) -> CreateTokenResponse, key account;
-    extends(CreateTokenRequest) sensitive Command CreateTokenV2(CreateTokenV2Request) -> CreateTokenResponse, key account;
     [SelfService, RevealsCredentials, ChangesDefinitions, ReplyKeptFor(600)]
-    since(wire::Format::V4) sensitive Command CreatePublishableToken(CreatePublishableTokenRequest) -> CreateTokenResponse, key account;
+    sensitive Command CreatePublishableToken(CreatePublishableTokenRequest) -> CreateTokenResponse, key account;
     [SelfService] Query ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
-    extends(ListTokensRequest) Query ListTokensV2(ListTokensV2Request) -> ListTokensV2Response, key account;
     [SelfService, ChangesDefinitions] frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
     [SelfService] Query Usage(UsageRequest) -> UsageResponse, key account;
     [SelfService] Local RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
     [SelfService] Local ReadTrace(ReadTraceRequest) -> ReadTraceResponse;
     Query Audit(AuditRequest) -> AuditResponse, key(audit_log, "the audit log");
-    extends(AuditRequest) Query AuditV2(AuditV2Request) -> AuditV2Response, key(audit_log, "the audit log");
 }
 
 /// Returns the key of the entity that holds the audit log. No account can have this name.
@@ -123,32 +116,21 @@ pub struct Stored {
     pub bytes: i64,
 }
 
-wire::extended_types! {
-    /// A token, without its secret.
-    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-    pub struct Token {
-        /// The id by which the token is revoked.
-        pub id: String,
-        /// A note on what the token is for.
-        pub description: String,
-        /// What the token may call.
-        pub scopes: Vec<String>,
-        /// When the token was created.
-        pub created: Time,
-        /// When the token expires, or null if it never does.
-        pub expires: Option<Time>,
-        /// When the token was last used, to about ten seconds, or null if it never was.
-        pub last_used: Option<Time>,
-    }
-
-    /// A token, without its secret.
-    pub struct TokenV2 {
-        ..,
-        /// Whether calls with this token are refused if they have any unknown field.
-        pub strict: bool,
-        /// Whether the token is for web pages, and reaches only what is open to end users.
-        pub publishable: bool,
-    }
+/// A token as it was created, without its secret.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct IssuedToken {
+    /// The id by which the token is revoked.
+    pub id: String,
+    /// A note on what the token is for.
+    pub description: String,
+    /// What the token may call.
+    pub scopes: Vec<String>,
+    /// When the token was created.
+    pub created: Time,
+    /// When the token expires, or null if it never does.
+    pub expires: Option<Time>,
+    /// When the token was last used, to about ten seconds, or null if it never was.
+    pub last_used: Option<Time>,
 }
 
 /// The identity of a caller.
@@ -184,25 +166,6 @@ pub struct CreateRequest {
     #[schemars(transform = TEXT.on())]
     pub description: String,
     /// The account's quotas.
-    #[schemars(transform = QUOTAS.on())]
-    pub quotas: Vec<Quota>,
-    /// The caller. The node sets this field and ignores the value that is sent.
-    pub by: Option<Actor>,
-}
-
-/// Changes an account. Fields that are left out keep their values. Needs the scope `admin`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct UpdateRequest {
-    /// The account's name.
-    #[schemars(transform = GIVEN.on())]
-    pub account: String,
-    /// A new note on what the account is for.
-    #[schemars(transform = TEXT.on())]
-    pub description: Option<String>,
-    /// Whether to refuse the account's tokens and public links.
-    pub suspended: Option<bool>,
-    /// Quotas to set. Each replaces the quota of its service, and one whose limits are all 0 removes it.
     #[schemars(transform = QUOTAS.on())]
     pub quotas: Vec<Quota>,
     /// The caller. The node sets this field and ignores the value that is sent.
@@ -277,23 +240,7 @@ pub struct CreateTokenResponse {
     /// The secret, which starts with `cmn_`. It cannot be read again later.
     pub secret: String,
     /// The token's id, scopes and times.
-    pub token: Token,
-}
-
-/// Lists the tokens of an account.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ListTokensRequest {
-    /// The account. Empty means the caller's own.
-    #[schemars(transform = NAME.on())]
-    pub account: String,
-}
-
-/// The tokens that are neither revoked nor expired.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ListTokensResponse {
-    /// The tokens, oldest first.
-    pub tokens: Vec<Token>,
+    pub token: IssuedToken,
 }
 
 /// Revokes a token. Within a second every node refuses it and ends its streams.
@@ -349,51 +296,9 @@ pub struct Usage {
     pub errors: i64,
 }
 
-/// Reads the audit log. Needs the scope `admin`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct AuditRequest {
-    /// The most items to return.
-    pub limit: i64,
-    /// The cursor of the previous page. Empty starts at the first page.
-    #[schemars(transform = CURSOR.on())]
-    pub cursor: String,
-}
-
-/// A page of the changes that were made to accounts, tokens and nodes.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct AuditResponse {
-    /// The entries, newest first.
-    pub entries: Vec<AuditEntry>,
-    /// The cursor for the next page, or empty if this is the last one.
-    pub cursor: String,
-}
-
-wire::extended_types! {
-    /// One entry of the audit log.
-    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-    pub struct AuditEntry {
-        /// When the action happened.
-        pub at: Time,
-        /// Who did it, as `account/token id`.
-        pub by: String,
-        /// The endpoint that was called, such as `account.CreateToken`.
-        pub action: String,
-        /// What the action was applied to.
-        pub detail: String,
-    }
-
-    /// One entry of the audit log.
-    pub struct AuditEntryV2 {
-        ..,
-        /// The IP address of the client, or empty if it was not recorded.
-        pub address: String,
-    }
-}
-
 wire::api_types! {
     /// Changes an account. Fields that are left out keep their values. Needs the scope `admin`.
-    pub struct UpdateV2Request {
+    pub struct UpdateRequest {
         /// The account's name.
         #[schemars(transform = GIVEN.on())]
         pub account: String,
@@ -410,27 +315,6 @@ wire::api_types! {
         /// Whether a suspended account's timers and jobs wait in every service, including `cron`, until it is resumed.
         /// Its short links stop too.
         pub stop_timers: bool,
-    }
-
-    /// Creates a token. It can do no more than the caller's token, and does not outlive it.
-    pub struct CreateTokenV2Request {
-        /// The account. Empty means the caller's own.
-        #[schemars(transform = NAME.on())]
-        pub account: String,
-        /// A note on what the token is for.
-        #[schemars(transform = TEXT.on())]
-        pub description: String,
-        /// What the token may call, such as `wallet:read`, `wallet:write`, `wallet:Debit`, `wallet:*`, `*:read`, `*`
-        /// (every service), `account:*` (tokens) or `admin`.
-        #[schemars(transform = SCOPES.on())]
-        pub scopes: Vec<String>,
-        /// The token's lifetime in seconds. With 0 it lives as long as the caller's token.
-        #[schemars(transform = COUNT.on())]
-        pub ttl: i64,
-        /// The caller. The node sets this field and ignores the value that is sent.
-        pub by: Option<Actor>,
-        /// Whether calls with this token are refused if they have any unknown field.
-        pub strict: bool,
     }
 
     /// Creates a token that is safe in a web page, because it reaches only what is open to end users.
@@ -453,20 +337,38 @@ wire::api_types! {
     }
 
     /// Lists the tokens of an account.
-    pub struct ListTokensV2Request {
+    pub struct ListTokensRequest {
         /// The account. Empty means the caller's own.
         #[schemars(transform = NAME.on())]
         pub account: String,
     }
 
+    /// A token, without its secret.
+    pub struct Token {
+        /// The id by which the token is revoked.
+        pub id: String,
+        /// A note on what the token is for.
+        pub description: String,
+        /// What the token may call.
+        pub scopes: Vec<String>,
+        /// When the token was created.
+        pub created: Time,
+        /// When the token expires, or null if it never does.
+        pub expires: Option<Time>,
+        /// When the token was last used, to about ten seconds, or null if it never was.
+        pub last_used: Option<Time>,
+        /// Whether the token is for web pages, and reaches only what is open to end users.
+        pub publishable: bool,
+    }
+
     /// The tokens that are neither revoked nor expired.
-    pub struct ListTokensV2Response {
+    pub struct ListTokensResponse {
         /// The tokens, oldest first.
-        pub tokens: Vec<TokenV2>,
+        pub tokens: Vec<Token>,
     }
 
     /// Reads the audit log. Needs the scope `admin`.
-    pub struct AuditV2Request {
+    pub struct AuditRequest {
         /// The most items to return.
         pub limit: i64,
         /// The cursor of the previous page. Empty starts at the first page.
@@ -474,10 +376,24 @@ wire::api_types! {
         pub cursor: String,
     }
 
+    /// One entry of the audit log.
+    pub struct AuditEntry {
+        /// When the action happened.
+        pub at: Time,
+        /// Who did it, as `account/token id`.
+        pub by: String,
+        /// The endpoint that was called, such as `account.CreateToken`.
+        pub action: String,
+        /// What the action was applied to.
+        pub detail: String,
+        /// The IP address of the client, or empty if it was not recorded.
+        pub address: String,
+    }
+
     /// A page of the changes that were made to accounts, tokens and nodes.
-    pub struct AuditV2Response {
+    pub struct AuditResponse {
         /// The entries, newest first.
-        pub entries: Vec<AuditEntryV2>,
+        pub entries: Vec<AuditEntry>,
         /// The cursor for the next page, or empty if this is the last one.
         pub cursor: String,
     }

@@ -8,7 +8,7 @@ pub(crate) mod request_ids;
 pub(crate) mod sessions;
 pub(crate) mod streams;
 
-use super::api::Token;
+use super::api::IssuedToken;
 use super::scope;
 use actors::call::{Answer, Call, Dispatch};
 use limits::Limits;
@@ -17,14 +17,13 @@ use sdk::end_user::UserEntry;
 use sessions::Session;
 use std::borrow::Cow;
 use std::sync::Arc;
-use wire::error::reasons;
-use wire::{Endpoint, Error, Kind};
+use wire::{Endpoint, Error};
 
 /// The credentials of one end user.
 #[derive(Clone)]
 pub(super) struct UserProof {
     /// The publishable token, or the token under which the user signed in.
-    pub token: Arc<Token>,
+    pub token: Arc<IssuedToken>,
     /// The digest of that token, or `None` for the cluster token.
     pub digest: Option<[u8; 32]>,
     /// The user's session, if they are signed in.
@@ -52,23 +51,9 @@ impl UserProof {
 
 /// Runs a call with the endpoint's end-user function.
 pub(crate) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser, call: Call) -> Result<Answer, Error> {
-    // The function may take a newer version of the request, which has every field of the older ones.
-    let (called, newest) = (call.endpoint.clone(), &entry.public);
-    let is_older = called.name != newest.name;
-    if is_older && called.kind == Kind::Stream {
-        return Err(reasons::BAD_BODY.refuse(format!("end users must open this stream as {}", newest.name)));
-    }
-    let body = match is_older {
-        true => (entry.wrap)(user, &(newest.request_from_json)((called.request_to_json)(&call.body)?)?)?,
-        false => (entry.wrap)(user, &call.body)?,
-    };
+    let body = (entry.wrap)(user, &call.body)?;
     let call = Call { endpoint: super::callable(entry.internal.clone()), body: body.into(), ..call };
-    match inside.call(call).await.map_err(|error| with_public_id(error, &called))? {
-        Answer::Reply(reply) if is_older => {
-            Ok(Answer::Reply((called.response_from_json)((newest.response_to_json)(&reply)?)?.into()))
-        }
-        answer => Ok(answer),
-    }
+    inside.call(call).await.map_err(|error| with_public_id(error, &entry.public))
 }
 
 /// If the error carries the id of the internal endpoint that serves end users, replaces it with the id of the public

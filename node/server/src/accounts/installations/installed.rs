@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 use wire::Error;
 use wire::endpoint::property::Property;
-use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE, UPGRADE_PENDING};
+use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE};
 use wire::rpc::RequestId;
 
 /// One installation, as it was when it was read.
@@ -103,10 +103,8 @@ impl Installations {
     ) -> Result<Option<Installations>, Error> {
         let request = SnapshotRequest::default().revision(self.revision.clone());
         let snapshot = match ask_as(inside, host.into(), RequestId::None, &request, deadline).await {
-            // A binary need not have `package`, and there are no installations before format 6.
-            Err(error) if [NO_SUCH_SERVICE, NO_SUCH_ENDPOINT, UPGRADE_PENDING].iter().any(|it| error.is(it)) => {
-                Snapshot::default()
-            }
+            // A binary need not have `package`.
+            Err(error) if error.is(&NO_SUCH_SERVICE) || error.is(&NO_SUCH_ENDPOINT) => Snapshot::default(),
             snapshot => snapshot?,
         };
         if snapshot.revision == self.revision {

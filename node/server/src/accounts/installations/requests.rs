@@ -28,7 +28,7 @@ pub(super) const DEPLOY_CLASS: (&str, &str) = ("actor", "Deploy"); // tidy: serv
 
 /// Checks and rewrites a worker's call to one of its installation's services.
 pub(super) fn of_worker(call: Call) -> Result<Call, Error> {
-    let is_deploy = (call.endpoint.service, call.endpoint.public_name()) == DEPLOY_CLASS;
+    let is_deploy = (call.endpoint.service, call.endpoint.name) == DEPLOY_CLASS;
     if is_deploy && (call.endpoint.request_to_json)(&call.body)?["runtime"] != "worker" {
         return Err(
             FORBIDDEN.refuse("runtime: a worker's token deploys no script, only a class with the runtime worker")

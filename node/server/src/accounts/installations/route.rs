@@ -141,31 +141,20 @@ impl Route {
         }
     }
 
-    /// Fails unless a caller with these scopes may call a built-in endpoint.
-    pub fn allow(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
-        for property in endpoint.properties().filter(|_| endpoint.extends.is_some()) {
-            if let Property::ExtensionsNeed(name) = property {
-                let mut read = endpoint.clone();
-                (read.name, read.extends, read.reads) = (name, None, true);
-                self.allow_alone(scopes, &read)?;
-            }
-        }
-        self.allow_alone(scopes, endpoint)
-    }
-
     /// Fails unless the caller may make a service call this endpoint later. In an installation, an endpoint that only
     /// the host has needs the installation's grant, whoever the caller is.
     pub(crate) fn allow_indirect(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         match self.target() {
             Some(installed) if !IN_PACKAGES.contains(&endpoint.service) => {
-                allow_granted(installed, scopes, endpoint.service, endpoint.public_name(), endpoint.reads)
+                allow_granted(installed, scopes, endpoint.service, endpoint.name, endpoint.reads)
             }
             _ => self.allow(scopes, endpoint),
         }
     }
 
-    fn allow_alone(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
-        let (service, name) = (endpoint.service, endpoint.public_name());
+    /// Fails unless a caller with these scopes may call a built-in endpoint.
+    pub fn allow(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+        let (service, name) = (endpoint.service, endpoint.name);
         check_only_reads(scopes, service, name, endpoint.reads)?;
         match (&self.code, &self.target) {
             (_, Target::Endpoint(_)) if runs_main(endpoint) => Ok(()),
@@ -208,10 +197,22 @@ impl Route {
 
     /// Makes the checks of scopes that depend on the request, after [`Route::allow`].
     pub fn allow_request(&self, scopes: &[String], call: &Call) -> Result<(), Error> {
+        self.allow_reading_write(scopes, call)?;
         match (&self.code, &self.target) {
             (None, Target::Host) | (_, Target::Own(_)) => scope::allow_request(scopes, &call.endpoint, &call.body),
             _ => Ok(()),
         }
+    }
+
+    /// Fails if a write can [reveal stored data](Property::NeedsReadWith) to a caller who may not read it.
+    fn allow_reading_write(&self, scopes: &[String], call: &Call) -> Result<(), Error> {
+        let declared = |property| if let Property::NeedsReadWith(fields) = property { Some(fields) } else { None };
+        let Some(fields) = call.endpoint.properties().find_map(declared) else { return Ok(()) };
+        let mut read = call.endpoint.clone();
+        (read.name, read.reads) = ("Read", true);
+        let Err(refusal) = self.allow(scopes, &read) else { return Ok(()) };
+        let request = (call.endpoint.request_to_json)(&call.body)?;
+        if fields.iter().any(|path| crate::accounts::risk::is_set(&request, path)) { Err(refusal) } else { Ok(()) }
     }
 
     /// Returns the scopes that a caller who holds `held` has in the account that the call reaches.

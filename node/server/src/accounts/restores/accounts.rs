@@ -1,9 +1,9 @@
-//! What a restore keeps in an account's entity of the registry. These rows are written since format 6.
+//! What a restore keeps in an account's entity of the registry.
 
 use crate::accounts::api::Done;
 use crate::accounts::rows;
 use sdk::prelude::*;
-use wire::{Format, api_types, endpoints};
+use wire::{api_types, endpoints};
 
 /// The pages of what restores and imports remember about the data that they erase. New notes are written to the
 /// table that is not in use, so an interrupted command leaves the earlier ones whole.
@@ -13,7 +13,7 @@ static USES_OTHER: Row<bool> = Row::new("uses_other_restore_notes");
 /// The account that a deleted account was restored as. It serves the public links of the deleted one.
 static SUCCESSOR: Row<String> = Row::new("successor");
 
-endpoints! { account since(Format::V6):
+endpoints! { account:
     [RestoreStep] Command WriteNotes(WriteNotesRequest) -> Done, key account;
     [RestoreStep] Query ReadNotes(ReadNotesRequest) -> Notes, key account;
     [AuditedRestoreStep] Command NameSuccessor(NameSuccessorRequest) -> Successor, key account;

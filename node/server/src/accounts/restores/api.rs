@@ -1,7 +1,7 @@
 //! The endpoints of `_` that `commons restore --account` and `commons backup drill` call.
 
 use wire::limits::Bound;
-use wire::{Format, JsonObject, Rfc3339, api_types};
+use wire::{JsonObject, Rfc3339, api_types};
 
 /// The start of the request ids of the calls that run under a restore's lock.
 pub const LOCKED_CALL: &str = "restore-lock-";
@@ -13,15 +13,12 @@ const STORED_NAME: Bound = Bound::bytes(1, 128);
 const TEXT: Bound = Bound::bytes(0, 1024);
 
 actors::system_endpoints! {
-    "Restores": RestoresRequest => Restores { const SINCE: Format = Format::V5; };
-    "CheckNewAccount": CheckNewAccountRequest => RestoreDone { const SINCE: Format = Format::V5; };
-    "RecordRestore": RecordRestoreRequest => RestoreDone { const SINCE: Format = Format::V5; };
-    "RecordDrill": RecordDrillRequest => RestoreDone { const SINCE: Format = Format::V5; };
-    "LockRestore": LockRestoreRequest => LockRestoreResponse { const SINCE: Format = Format::V6; };
-    "RestoreStep": RestoreStepRequest => RestoreStepResponse {
-        const SINCE: Format = Format::V5;
-        const SENSITIVE: bool = true;
-    };
+    "Restores": RestoresRequest => Restores;
+    "CheckNewAccount": CheckNewAccountRequest => RestoreDone;
+    "RecordRestore": RecordRestoreRequest => RestoreDone;
+    "RecordDrill": RecordDrillRequest => RestoreDone;
+    "LockRestore": LockRestoreRequest => LockRestoreResponse;
+    "RestoreStep": RestoreStepRequest => RestoreStepResponse { const SENSITIVE: bool = true; };
 }
 
 api_types! {
@@ -59,7 +56,7 @@ api_types! {
         pub finished: bool,
         /// Whether the restore suspends an account that was active, and so must lift the suspension.
         pub suspends: bool,
-        /// Whether the finished restore has left timers paused, or the unfinished import is going to.
+        /// Whether the finished restore has left timers paused.
         pub paused: bool,
         /// A digest of what the command was asked to restore, by which it recognises that it is being repeated.
         #[schemars(transform = TEXT.on())]
@@ -68,6 +65,8 @@ api_types! {
         pub erased: bool,
         /// Whether all data is copied, and only has to be put into service.
         pub copied: bool,
+        /// Whether the incomplete copy is of an earlier format. Its rules could admit more, so it is never served.
+        pub unmigrated: bool,
     }
 
     /// Takes, renews or releases the lock of a restore.
@@ -145,8 +144,7 @@ impl RecordRestoreRequest {
     /// restore point could hold the incomplete data that the interrupted restore left behind.
     pub fn flags_to_repeat(&self) -> String {
         if self.command == IMPORT {
-            let edition = if self.paused { " --edition 2027" } else { "" };
-            return format!("--account {} --replace{edition}", self.account);
+            return format!("--account {} --replace", self.account);
         }
         format!("--at {}{}", self.point, if self.part.is_empty() { " --replace" } else { "" })
     }

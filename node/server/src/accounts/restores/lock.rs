@@ -1,4 +1,4 @@
-//! The lock that keeps two restores or imports from writing the same data. It exists since format 6.
+//! The lock that keeps two restores or imports from writing the same data.
 //!
 //! The lock is a lease. A holder whose lease has ended keeps the lock until another command takes it, so an election
 //! interrupts no restore. The holder's calls name it in their request ids, so a command that was stopped for a while
@@ -15,7 +15,7 @@ use sdk::prelude::*;
 use std::time::{Duration, Instant};
 use wire::endpoint::decode;
 use wire::rpc::RequestId;
-use wire::{Format, Outcome, api_types, endpoints};
+use wire::{Outcome, api_types, endpoints};
 
 /// The locks, by holder.
 static LOCKS: Table<String, Lock> = Table::new("restore_locks").expiring();
@@ -30,7 +30,7 @@ struct Lock {
     until: Time,
 }
 
-endpoints! { account since(Format::V6):
+endpoints! { account:
     frees Command ChangeLock(ChangeLockRequest) -> LockRestoreResponse, key(entity, "the restores");
     frees Command GiveUpRestore(GiveUpRestoreRequest) -> Done, key(entity, "the restores");
 }
@@ -86,6 +86,11 @@ fn give_up(tx: &mut Tx, GiveUpRestoreRequest { account }: GiveUpRestoreRequest) 
     let Some(restore) = tx.get_at(&UNFINISHED, &key)? else { return Ok(Done {}) };
     if evict(tx, &account, str::is_empty)?.is_some() {
         return Err(ACCOUNT_BUSY.because(format!("account {account} is being restored: wait until that has ended")));
+    }
+    if restore.erased && restore.unmigrated {
+        let (verb, flags) = (restore.verb(), restore.flags_to_repeat());
+        let why = format!("account {account} may have rows that are not migrated: run the {verb} again with {flags}");
+        return Err(ACCOUNT_BUSY.because(why));
     }
     if restore.command == IMPORT {
         return tx.delete_at(&UNFINISHED, &key).map(|()| Done {});

@@ -1,11 +1,11 @@
-//! The registry's record of restores and drills. It is one entity, and is written since format 5.
+//! The registry's record of restores and drills. It is one entity.
 
 use super::api::*;
 use crate::accounts::api::Done;
 use crate::accounts::rows::check_free;
 use sdk::prelude::*;
 use std::time::Duration;
-use wire::{Format, api_types, endpoints};
+use wire::{api_types, endpoints};
 
 /// The unfinished restores, by account and part.
 pub(super) static UNFINISHED: Table<(String, String), RecordRestoreRequest> =
@@ -18,7 +18,7 @@ static DRILL: Row<Drill> = Row::new("drill");
 pub(super) const PART_KEPT: Duration = Duration::from_secs(7 * 86_400);
 const LISTED_MAX: usize = 1000;
 
-endpoints! { account since(Format::V5):
+endpoints! { account:
     Query ReadRestores(ReadRestoresRequest) -> Restores, key(entity, "the restores");
     Query CheckFree(CheckFreeRequest) -> Done, key account;
     frees Command UpdateRestores(UpdateRestoresRequest) -> Done, key(entity, "the restores");

@@ -9,22 +9,21 @@ mod size;
 
 pub(crate) use installations::connect_egress;
 
-use super::api::{Account, NOT_FOUND, Token};
+use super::api::{Account, IssuedToken, NOT_FOUND};
 use super::budgets::Quotas;
-use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
+use super::private::{SnapshotRequest, SnapshotResponse};
 use super::refusals::unverified;
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED_STALE};
 use super::{ask, lock};
-use crate::status::Status;
 use actors::call::Dispatch;
 use actors::fairness::{Activity, DelayedAccounts};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{timeout, timeout_at};
-use wire::{Error, Format, Rfc3339 as Time};
+use wire::{Error, Rfc3339 as Time};
 
 const READ_EVERY: Duration = Duration::from_millis(300);
 /// The most concurrent lookups of accounts that are not cached yet. They are limited because unauthenticated callers
@@ -39,13 +38,11 @@ pub struct Snapshot {
     now: Time,
     revision: u64,
     tokens: Arc<Tokens>,
-    /// The ids of the strict tokens, or `None` if the snapshot was read before format 4 was active.
-    strict: Option<Arc<BTreeSet<String>>>,
 }
 
 #[derive(Default)]
 struct Tokens {
-    by_digest: BTreeMap<[u8; 32], Arc<Token>>,
+    by_digest: BTreeMap<[u8; 32], Arc<IssuedToken>>,
     digests_by_id: BTreeMap<String, [u8; 32]>,
 }
 
@@ -53,18 +50,8 @@ impl Snapshot {
     async fn read(tenants: &Tenants, account: &str, last: Option<&Snapshot>) -> Result<Arc<Snapshot>, Error> {
         let asked = Instant::now();
         let (inside, deadline) = (&*tenants.inside, asked + LOOKUP_TIMEOUT);
-        let reads_strict = tenants.is_active(Format::V4);
-        // Another node may have created a strict token before this node learned that format 4 is active. This node
-        // therefore reads all tokens again when it learns that.
-        let last = last.filter(|last| last.strict.is_some() == reads_strict);
         let (account, revision) = (account.to_string(), last.map_or(0, |last| last.revision));
-        let (read, strict) = if reads_strict {
-            let read = ask(inside, &SnapshotV2Request { account, revision }, deadline).await?;
-            let changed = read.strict.map(|ids| Arc::new(ids.into_iter().collect()));
-            (read.snapshot, Some(changed.or_else(|| last?.strict.clone()).unwrap_or_default()))
-        } else {
-            (ask(inside, &SnapshotRequest { account, revision }, deadline).await?, None)
-        };
+        let read = ask(inside, &SnapshotRequest { account, revision }, deadline).await?;
         let SnapshotResponse { account, now, revision, tokens } = read;
         let tokens = match tokens {
             Some(all) => Arc::new(Tokens {
@@ -73,17 +60,12 @@ impl Snapshot {
             }),
             None => last.map(|last| last.tokens.clone()).unwrap_or_default(),
         };
-        Ok(Arc::new(Snapshot { asked, account, now, revision, tokens, strict }))
+        Ok(Arc::new(Snapshot { asked, account, now, revision, tokens }))
     }
 
     /// Returns the current time by the registry's clock.
     pub(super) fn now(&self) -> Time {
         self.now.plus(self.asked.elapsed())
-    }
-
-    /// Returns whether the token with this id refuses every unknown field.
-    pub fn is_strict(&self, id: &str) -> bool {
-        self.strict.as_ref().is_some_and(|strict| strict.contains(id))
     }
 
     /// Returns the digest of the token with this id.
@@ -92,7 +74,7 @@ impl Snapshot {
     }
 
     /// The token with this digest, unless it has expired by the registry's clock.
-    pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<Token>> {
+    pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<IssuedToken>> {
         self.tokens.by_digest.get(digest).filter(|token| token.expires.is_none_or(|end| self.now() < end))
     }
 }
@@ -162,26 +144,19 @@ impl Tenant {
 /// All accounts that are in use on this node.
 pub struct Tenants {
     pub(super) inside: Arc<dyn Dispatch>,
-    /// Reports the cluster's active format. If it is `None`, no token is treated as being in strict mode.
-    status: Option<Arc<dyn Status>>,
     known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
     first_reads: Semaphore,
     delayed: Arc<DelayedAccounts>,
 }
 
 impl Tenants {
-    pub fn new(inside: Arc<dyn Dispatch>, status: Option<Arc<dyn Status>>) -> Arc<Tenants> {
+    pub fn new(inside: Arc<dyn Dispatch>) -> Arc<Tenants> {
         Arc::new(Tenants {
             inside,
-            status,
             known: Mutex::default(),
             first_reads: Semaphore::new(FIRST_READS),
             delayed: Arc::default(),
         })
-    }
-
-    pub(super) fn is_active(&self, format: Format) -> bool {
-        self.status.as_ref().is_some_and(|status| status.active_format() >= format)
     }
 
     /// Returns the tenant with this name, or `None` if there is no such account. Nothing is cached in that case.

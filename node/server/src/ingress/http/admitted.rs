@@ -6,7 +6,6 @@ use super::{headers, origin, query};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for_call};
 use crate::ingress::resolver::Address;
-use crate::ingress::screening::EmptyFields;
 use crate::ingress::{IngressResponse, IngressState, Operation, ResolvedEndpoint, too_late};
 use crate::request::IngressRequest;
 use axum::http::request::Parts;
@@ -15,12 +14,10 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::timeout_at;
+use wire::Error;
 use wire::coerce::{CoercionError, Origin, merge};
-use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
-use wire::{Error, Format};
 
 /// What a request calls, as far as that is known before its caller is.
 pub(super) enum Called<'a> {
@@ -47,20 +44,12 @@ pub async fn run(
     resolved: &Arc<ResolvedEndpoint>,
     ingress_request: IngressRequest,
 ) -> Result<IngressResponse, Error> {
-    run_detailed(ingress, resolved, ingress_request).await.0
-}
-
-pub(super) async fn run_detailed(
-    ingress: &IngressState,
-    resolved: &Arc<ResolvedEndpoint>,
-    ingress_request: IngressRequest,
-) -> (Result<IngressResponse, Error>, FailedAt) {
     let times_out_at = (ingress_request.deadline + DEADLINE_GRACE).into();
-    let answer = timeout_at(times_out_at, ingress.enter_detailed(resolved, ingress_request)).await;
-    answer.unwrap_or_else(|_| (Err(too_late(resolved)), FailedAt::default()))
+    let answer = timeout_at(times_out_at, ingress.enter(resolved, ingress_request)).await;
+    answer.unwrap_or_else(|_| Err(too_late(resolved)))
 }
 
-/// The version of the endpoint that was chosen for a call, and the request for it.
+/// The endpoint of a call, and the request for it.
 pub type Prepared = (Arc<ResolvedEndpoint>, IngressRequest);
 
 /// An authenticated and authorised call whose body has not been read yet.
@@ -71,8 +60,6 @@ pub struct Admitted {
     pub(super) time: Duration,
     trace: Trace,
     stale_ok: bool,
-    strictness: Strictness,
-    active: Format,
     /// The query parameters as they were sent, with every value as text.
     query: Option<Value>,
 }
@@ -106,7 +93,7 @@ impl Admitted {
         called: Called<'_>,
     ) -> Result<Admitted, Error> {
         let kind = match &called {
-            Called::BuiltIn(found) => found.as_ref().ok().map(|operation| operation.released().endpoint.kind),
+            Called::BuiltIn(found) => found.as_ref().ok().map(|operation| operation.resolved().endpoint.kind),
             Called::Installed(address) => Some(address.kind(&ingress.catalogue)),
         };
         let caller = origin::enter_from(ingress, parts, peer, kind).await?;
@@ -117,7 +104,7 @@ impl Admitted {
                 (caller, Cow::Owned(operation))
             }
         };
-        let resolved = operation.released();
+        let resolved = operation.resolved();
         // Scopes are checked before the body is read.
         let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
@@ -131,9 +118,7 @@ impl Admitted {
                 request_id,
                 trace: headers::trace(&parts.headers),
                 stale_ok: headers::stale_ok(&parts.headers)?,
-                strictness: if headers::strict(&parts.headers)? { Strictness::Strict } else { caller.strictness() },
                 query: parts.uri.query().filter(|query| !query.is_empty()).map(query::parse).transpose()?,
-                active: ingress.status.active_format(),
                 caller,
             })
         };
@@ -141,37 +126,22 @@ impl Admitted {
     }
 
     pub(super) fn encode(&self, text: &str) -> Option<ParsedBody> {
-        let (resolved, body) = self.query.is_none().then(|| self.operation.select_text(text, self.active))??;
-        Some(ParsedBody::Encoded(resolved, body))
+        self.query.is_none().then(|| self.operation.encode_directly(text))?.map(ParsedBody::Encoded)
     }
 
-    /// Lets the edition of the addressed data decide how the request is read. Call it before [`Admitted::check_fields`].
-    pub async fn apply_edition(&mut self, ingress: &IngressState, parsed: &ParsedBody) -> Result<EmptyFields, Error> {
-        let Some(request) = as_sent(&self.query, parsed) else { return Ok(EmptyFields::default()) };
-        let deadline = Instant::now() + self.time;
-        ingress.apply_edition(&mut self.caller, &mut self.operation, &request, deadline, self.stale_ok).await
-    }
-
-    /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of
-    /// refused. It first rounds integers beyond 64 bits where the request does not support them, so call it before
-    /// [`Admitted::prepare`].
-    pub fn check_fields(&self, parsed: &mut ParsedBody) -> Result<Vec<String>, Error> {
-        if let ParsedBody::Json(body) = parsed {
-            self.operation.restrict_integers(body, self.active);
-        }
-        as_sent(&self.query, parsed)
-            .map_or(Ok(vec![]), |request| self.operation.unknown_fields(&request, self.strictness))
-    }
-
-    /// Chooses the endpoint's version and encodes the request for it. The call's time runs from `arrived`.
+    /// Checks the fields of the query and the body together, and encodes them. The call's time runs from `arrived`.
     pub fn prepare(self, parsed: ParsedBody, arrived: Instant) -> Result<Prepared, Error> {
-        let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
-        let newest = operation.newest();
-        let (resolved, body) = match parsed {
-            ParsedBody::Encoded(resolved, body) => (resolved, body),
+        let Admitted { operation, caller, request_id, time, trace, stale_ok, query } = self;
+        let resolved = operation.resolved().clone();
+        if let Some(request) = as_sent(&query, &parsed) {
+            operation.check_fields(&request)?;
+        }
+        let body = match parsed {
+            ParsedBody::Encoded(body) => body,
             parsed => {
-                let request = compose(&operation, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
-                operation.select(request, active, stale_ok)?
+                let request =
+                    compose(&operation, query, parsed).map_err(|error| Error::from(error).at(&resolved.id))?;
+                operation.encode(request)?
             }
         };
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
@@ -193,16 +163,19 @@ fn as_sent<'a>(query: &'a Option<Value>, parsed: &'a ParsedBody) -> Option<Cow<'
 
 /// Merges the query and the body into one JSON object. A field of the body overrides the same field of the query.
 fn compose(operation: &Operation, query: Option<Value>, parsed: ParsedBody) -> Result<Value, CoercionError> {
-    let schema = &operation.newest().request;
+    let endpoint = &operation.resolved().endpoint;
     let parse_fields = |fields| match operation.declared() {
         Some(declared) => Ok(declared.parse_fields(fields)),
-        None => schema.coerce_partial(fields, Origin::Text),
+        None => endpoint.request_schema().coerce_partial(fields, Origin::Text),
     };
     let query = query.map(parse_fields).transpose()?;
     let body = match parsed {
         ParsedBody::Nothing | ParsedBody::Encoded(..) => json!({}),
-        ParsedBody::Json(body) if query.is_none() => body,
-        ParsedBody::Json(body) => schema.coerce_partial(body, Origin::Json)?,
+        ParsedBody::Json(body) if query.is_none() || operation.declared().is_some() => body,
+        ParsedBody::Json(mut body) => {
+            endpoint.normalize_integers(&mut body);
+            endpoint.request_schema().coerce_partial(body, Origin::Json)?
+        }
         ParsedBody::Form(body) => parse_fields(body)?,
     };
     Ok(match query {

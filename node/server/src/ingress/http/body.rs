@@ -2,14 +2,13 @@
 
 use super::encoding::Decoder;
 use super::{multipart, query};
-use crate::ingress::{ResolvedEndpoint, TOO_SLOW, json, text_bytes_max, too_large};
+use crate::ingress::{TOO_SLOW, json, text_bytes_max, too_large};
 use crate::limiter::Permit;
 use axum::body::Body;
 use axum::http::{HeaderMap, header};
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use serde_json::Value;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{Endpoint, Error, error::reasons};
@@ -23,8 +22,8 @@ pub enum ParsedBody {
     Json(Value),
     /// A form, in which every value is a string.
     Form(Value),
-    /// A whole request that has been encoded for this version of its endpoint already.
-    Encoded(Arc<ResolvedEndpoint>, Bytes),
+    /// A whole request that has been checked and encoded already.
+    Encoded(Bytes),
 }
 
 /// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `permit`. JSON is

@@ -1,6 +1,6 @@
 //! Handles a call over HTTP, from resolving its path to building its response.
 
-use super::admitted::{Admitted, Called, run_detailed};
+use super::admitted::{Admitted, Called, run};
 use super::body::{self, ParsedBody};
 use super::client_address::Peer;
 use super::connection_guard::ConnectionGuard;
@@ -13,7 +13,6 @@ use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
 use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
 use std::time::{Instant, UNIX_EPOCH};
-use wire::failed_at::FailedAt;
 use wire::rpc::RequestId;
 use wire::{Error, Kind, error::reasons};
 
@@ -87,41 +86,26 @@ pub(super) async fn plain(
     guard: Option<&ConnectionGuard>,
 ) -> Result<Response, Error> {
     let arrived = Instant::now();
-    let mut admitted = Admitted::check_from(ingress, parts, peer, called).await?;
-    if declared::is_stream(&admitted.operation.released().endpoint) && wants_no_stream(parts) {
+    let admitted = Admitted::check_from(ingress, parts, peer, called).await?;
+    let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
+    let ResolvedEndpoint { endpoint, id, .. } = &**operation.resolved();
+    if declared::is_stream(endpoint) && wants_no_stream(parts) {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let mut arriving = ingress.gate.arriving();
-    let newest = admitted.operation.newest();
-    let mut parsed = match parts.method {
+    let parsed = match parts.method {
         Method::GET => ParsedBody::Nothing,
-        _ => body::read(&parts.headers, raw_body, &newest.endpoint, &mut arriving, |text| admitted.encode(text))
+        _ => body::read(&parts.headers, raw_body, endpoint, &mut arriving, |text| admitted.encode(text))
             .await
-            .map_err(|error| error.at(&newest.id))?,
+            .map_err(|error| error.at(id))?,
     };
-    let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
-    let refused = |error: &Error| ingress.refused(&caller, &operation, error);
-    let empty = admitted.apply_edition(ingress, &parsed).await.inspect_err(refused)?;
-    let mut ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
-    let is_stream = operation.newest().endpoint.kind == Kind::Stream;
-    let opening = is_stream.then(|| OpeningTime::now(ingress));
-    let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
+    let opening = (endpoint.kind == Kind::Stream).then(|| OpeningTime::now(ingress));
+    let prepared = admitted.prepare(parsed, arrived);
     drop(arriving);
-    let (response, failed_at) = match prepared {
-        Ok((resolved, request)) => {
-            let has_id = request.request_id != RequestId::None;
-            let (mut answer, failed_at) = run_detailed(ingress, &resolved, request).await;
-            if let Ok(IngressResponse::Reply(reply)) = &mut answer {
-                empty.warn(&resolved, reply);
-            }
-            (answer.and_then(|answer| respond(&resolved, answer, has_id, guard)), failed_at)
-        }
-        Err(error) => (Err(error), FailedAt::default()),
-    };
-    let mut response = response.unwrap_or_else(|error| reply::detailed_error(&error, &failed_at));
-    ignored.extend(empty.0);
-    // Error responses list the ignored fields too, because such a field is often the cause.
-    headers::set_ignored_fields(response.headers_mut(), &ignored);
+    let (resolved, request) = prepared.inspect_err(|error| ingress.refused(&caller, &operation, error))?;
+    let has_id = request.request_id != RequestId::None;
+    let response = run(ingress, &resolved, request).await.and_then(|answer| respond(&resolved, answer, has_id, guard));
+    let mut response = response.unwrap_or_else(|error| reply::error(&error));
     let date = opening.and_then(|opening| http_date(opening.get(ingress)?));
     response.headers_mut().extend(date.map(|date| (header::DATE, date)));
     Ok(response)

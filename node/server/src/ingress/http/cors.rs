@@ -12,9 +12,8 @@ const ORIGIN: HeaderValue = HeaderValue::from_static("Origin");
 const METHODS: HeaderValue = HeaderValue::from_static("POST, PATCH, GET, OPTIONS, PUT, DELETE");
 /// The response headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
-    "Commons-Outcome, Commons-Source, Commons-Stale, Commons-Idempotency-Kept-Seconds, Commons-Ignored-Fields, \
-     Commons-Warning, Retry-After, ETag, Content-Range, Upload-Offset, Upload-Complete, Accept-Ranges, traceparent, \
-     Commons-Trace-Id",
+    "Commons-Outcome, Commons-Source, Commons-Stale, Commons-Idempotency-Kept-Seconds, Commons-Warning, \
+     Retry-After, ETag, Content-Range, Upload-Offset, Upload-Complete, Accept-Ranges, traceparent, Commons-Trace-Id",
 );
 /// How long a browser may cache a preflight. Chromium allows two hours at most.
 const MAX_AGE: HeaderValue = HeaderValue::from_static("7200");

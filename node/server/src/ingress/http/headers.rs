@@ -20,17 +20,8 @@ const IDEMPOTENCY_KEPT_SECONDS: HeaderName = HeaderName::from_static("commons-id
 const STALE_OK: HeaderName = HeaderName::from_static("commons-stale-ok");
 /// Marks a reply that may be out of date.
 const STALE: HeaderName = HeaderName::from_static("commons-stale");
-/// Asks the node to refuse every unknown field.
-const STRICT: HeaderName = HeaderName::from_static("commons-strict");
-/// The edition of the page or the program that calls.
-pub const EDITION: HeaderName = HeaderName::from_static("commons-edition");
 /// The release of the page that calls, percent-encoded.
 const RELEASE: HeaderName = HeaderName::from_static("commons-release");
-/// Lists the fields of the request that the endpoint does not have.
-pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-fields");
-/// The size limit of the `IGNORED_FIELDS` header's value. By default nginx answers 502 if the headers of a response
-/// exceed 4 KiB in total.
-const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 /// The response header in which an app or a function names the pattern of the path, such as `/orders/:id`.
@@ -75,43 +66,17 @@ pub fn set_idempotency_retention(headers: &mut HeaderMap, endpoint: &wire::Endpo
 
 /// Returns whether the caller accepts a stale read.
 pub fn stale_ok(headers: &HeaderMap) -> Result<bool, Error> {
-    flag(headers.get(STALE_OK), "Commons-Stale-Ok")
-}
-
-/// Returns whether the caller asks for strict mode.
-pub fn strict(headers: &HeaderMap) -> Result<bool, Error> {
-    flag(headers.get(STRICT), "Commons-Strict")
-}
-
-/// Returns the edition and the release that the caller states.
-pub fn sender(headers: &HeaderMap) -> Result<Sender, Error> {
-    let text =
-        |name| headers.get(name).map(|value| percent_encoding::percent_decode(value.as_bytes()).decode_utf8_lossy());
-    let refuse = |why: &str| wire::edition::BAD_EDITION.refuse(why);
-    let edition = text(EDITION).map(|text| text.trim().parse::<wire::Edition>()).transpose().map_err(refuse)?;
-    Sender::parse(edition.unwrap_or_default().year(), &text(RELEASE).unwrap_or_default())
-        .map_err(|error| refuse(&error.detail))
-}
-
-fn flag(value: Option<&HeaderValue>, name: &str) -> Result<bool, Error> {
-    match value.map(|value| value.to_str().unwrap_or_default().trim()) {
+    match headers.get(STALE_OK).map(|value| value.to_str().unwrap_or_default().trim()) {
         Some("true") => Ok(true),
         Some("false") | None => Ok(false),
-        Some(_) => Err(reasons::BAD_BODY.refuse(format!("{name}: must be true or false"))),
+        Some(_) => Err(reasons::BAD_BODY.refuse("Commons-Stale-Ok: must be true or false")),
     }
 }
 
-/// Names the ignored fields in a response, as many as fit.
-pub fn set_ignored_fields(headers: &mut HeaderMap, ignored: &[String]) {
-    let mut list = ignored.join(", ");
-    while list.len() > IGNORED_FIELDS_BYTES_MAX {
-        list.truncate(list.rfind(", ").unwrap_or(IGNORED_FIELDS_BYTES_MAX));
-    }
-    if !list.is_empty()
-        && let Ok(value) = HeaderValue::from_str(&list)
-    {
-        headers.insert(IGNORED_FIELDS, value);
-    }
+/// Returns the release that the caller states.
+pub fn sender(headers: &HeaderMap) -> Result<Sender, Error> {
+    let release = headers.get(RELEASE).map_or(&[][..], HeaderValue::as_bytes);
+    Sender::parse(&percent_encoding::percent_decode(release).decode_utf8_lossy())
 }
 
 pub fn set_stale(headers: &mut HeaderMap) {

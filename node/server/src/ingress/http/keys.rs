@@ -1,6 +1,6 @@
 //! Serves M3O's routes for API keys, `/v1/api/…`, by translating them to endpoints of `account`.
 
-use super::{call, headers, origin, reply};
+use super::{call, origin, reply};
 use crate::accounts::SERVICE;
 use crate::accounts::api::{CreateTokenResponse, ListTokensResponse, Token};
 use crate::ingress::{IngressState, NO_SUCH_PATH, TEXT_BYTES_MAX};
@@ -34,13 +34,10 @@ async fn translate(ingress: &Arc<IngressState>, request: Request) -> Result<Resp
     if response.status() != StatusCode::OK {
         return Ok(response);
     }
-    let ignored = response.headers().get(headers::IGNORED_FIELDS).cloned();
     let native_json = axum::body::to_bytes(response.into_body(), TEXT_BYTES_MAX).await.ok();
     let m3o_json = native_json.and_then(|native_json| rename(&native_json).ok());
     let unreadable = || reasons::PANICKED.refuse("the reply cannot be read").with_outcome(Outcome::Ran).at("v1");
-    let mut response = reply::sensitive(reply::json(StatusCode::OK, &m3o_json.ok_or_else(unreadable)?));
-    response.headers_mut().extend(ignored.map(|fields| (headers::IGNORED_FIELDS, fields)));
-    Ok(response)
+    Ok(reply::sensitive(reply::json(StatusCode::OK, &m3o_json.ok_or_else(unreadable)?)))
 }
 
 fn generated(native_json: &[u8]) -> serde_json::Result<Value> {

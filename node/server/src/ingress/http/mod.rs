@@ -38,8 +38,7 @@
 //! | `Idempotency-Key` | the request id, under which the call runs once |
 //! | `Commons-Timeout-Ms` | the time limit, like Connect's `Connect-Timeout-Ms`; 10,000 by default and 60,000 at most, except for functions |
 //! | `Commons-Stale-Ok: true` | a read may use this node's rows as they are, and is then marked `Commons-Stale: true` (P22) |
-//! | `Commons-Edition`, `Commons-Release` | the edition and the release of the page that calls |
-//! | `Commons-Strict: true` | unknown fields are refused, instead of being listed in `Commons-Ignored-Fields` |
+//! | `Commons-Release` | the release of the page that calls |
 //!
 //! An error has the headers `Commons-Outcome` and `Commons-Source`, and `Retry-After` if a retry may help.
 

@@ -23,7 +23,6 @@ pub fn account() -> &'static [Described] {
         // be described, and never run.
         let registry = accounts::service()
             .local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()))
-            .local(|_, _: api::WhoamiV2Request| Ok(api::WhoamiV2Response::default()))
             .local(|_, _: api::RecentCallsRequest| Ok(api::RecentCallsResponse::default()))
             .local(|_, _: api::ReadTraceRequest| Ok(api::ReadTraceResponse::default()));
         let (mut described, public) = (describe(&[registry]), api::endpoints());

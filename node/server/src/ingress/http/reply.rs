@@ -5,7 +5,6 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use serde_json::Value;
-use wire::failed_at::FailedAt;
 use wire::{Error, Outcome, Source, error::reasons};
 
 const OUTCOME: HeaderName = HeaderName::from_static("commons-outcome");
@@ -34,13 +33,7 @@ pub fn sensitive(mut response: Response) -> Response {
 
 /// Builds an error response. Its headers repeat the outcome and source for clients that do not read the body.
 pub fn error(error: &Error) -> Response {
-    detailed_error(error, &FailedAt::default())
-}
-
-/// Works like [`error`], and adds the fields `failed_at` and `data` unless they are empty.
-pub(super) fn detailed_error(error: &Error, failed_at: &FailedAt) -> Response {
-    let mut body = object(error);
-    failed_at.clone().add_to(&mut body);
+    let body = object(error);
     // A code that is not an HTTP error status is the service's mistake and not the caller's.
     let status = StatusCode::from_u16(error.code).ok().filter(|code| code.as_u16() >= 400);
     let mut response = json(status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), &body);

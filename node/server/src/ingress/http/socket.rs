@@ -11,7 +11,7 @@ use super::admitted::{self, Admitted};
 use super::body::{self, ParsedBody};
 use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
 use super::handshake::{UNAUTHENTICATED_BYTES_MAX, upgrade};
-use super::{headers, origin, reply};
+use super::{origin, reply};
 use crate::hint::Credential;
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json, text_bytes_max};
 use crate::limiter::Counted;
@@ -39,17 +39,13 @@ const LINGER: Duration = Duration::from_secs(2);
 
 /// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
-    // Only the query is known so far. If its fields are rejected, the error is sent later over the socket.
-    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut ParsedBody::Nothing).ok());
     let bytes_max = admitted
         .as_ref()
-        .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
-    let mut response = upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
+        .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.resolved().endpoint));
+    upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
         let guard = parts.extensions.remove::<ConnectionGuard>();
         serve(&ingress, socket, admitted, origin::credential(&parts), guard).await;
-    });
-    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
-    response
+    })
 }
 
 /// Why a WebSocket session ended.
@@ -108,15 +104,12 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         }
     };
     let arrived = std::time::Instant::now();
-    let mut admitted = admitted?;
-    let id = admitted.operation.released().id.clone();
+    let admitted = admitted?;
+    let id = admitted.operation.resolved().id.clone();
     let at_endpoint = |error: Error| error.at(&id);
     permit.grow(text.len()).map_err(at_endpoint)?;
-    let mut parsed: ParsedBody = body::parse(&text).map_err(at_endpoint)?;
+    let parsed: ParsedBody = body::parse(&text).map_err(at_endpoint)?;
     drop(text);
-    admitted.apply_edition(ingress, &parsed).await?;
-    // The response headers have been sent and every text frame is an item, so ignored fields cannot be reported.
-    admitted.check_fields(&mut parsed)?;
     let (resolved, ingress_request) = admitted.prepare(parsed, arrived)?;
     permit.shrink();
     let mut items = match session.during(admitted::run(ingress, &resolved, ingress_request)).await?? {

@@ -121,8 +121,7 @@ impl Pump {
                     count += 1;
                 }
                 Some(Err(error)) => {
-                    let mut object = reply::object(&error.at(&self.resolved.id));
-                    self.items.failed_at().add_to(&mut object);
+                    let object = reply::object(&error.at(&self.resolved.id));
                     lines.extend_from_slice(&line(&object));
                     return (lines, count, true);
                 }

@@ -20,7 +20,6 @@ use tokio::io::AsyncReadExt;
 use tokio::time::sleep_until;
 use wire::codec;
 use wire::error::reasons;
-use wire::failed_at::FailedAt;
 use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind, Trace};
 use wire::rpc::{Body, Call, Credit, Reply};
 use wire::{Error, Outcome};
@@ -35,7 +34,6 @@ pub struct Connection {
     ingress: Arc<IngressState>,
     caller: Caller,
     is_tunnel: bool,
-    takes_refusal_data: bool,
     limits: Limits,
     table: Table,
     steps: FuturesUnordered<Step>,
@@ -72,7 +70,7 @@ impl Connection {
             () = stop.wait() => return Ok(()),
             admitted = hello::receive(&mut stream, &mut input, origin, &ingress, deadline) => admitted?,
         };
-        let Some((caller, agent)) = admitted else { return Ok(()) };
+        let Some(caller) = admitted else { return Ok(()) };
         if stop.is_leaving() {
             // The client will try another address.
             return Ok(());
@@ -81,7 +79,6 @@ impl Connection {
         let connection = Connection {
             caller,
             is_tunnel,
-            takes_refusal_data: agent.ends_with(client::TAKES_REFUSAL_DATA),
             ingress,
             limits,
             table: Table::default(),
@@ -218,36 +215,30 @@ impl Connection {
         let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let is_built_in = self.ingress.catalogue.address(&call.service, &call.endpoint).is_none();
         let received = self.last_received;
-        let arrived = Arrived { call, trace: frame.trace, received, time_limit, is_screened: false };
+        let arrived = Arrived { call, trace: frame.trace, received, time_limit };
         let started = match is_built_in {
             true => self.dispatch(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
-            false => self.resolve(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
+            false => self.resolve(frame.stream, arrived),
         };
         started.unwrap_or_else(|error| self.fail(frame.stream, error));
         Ok(())
     }
 
-    /// Looks up an installation or an edition in a step of its own, so that the connection's other calls do not wait.
-    fn resolve(
-        &mut self,
-        stream: u64,
-        mut arrived: Arrived,
-        caller: Caller,
-        unscreened: Option<Arc<Operation>>,
-        flow: Flow,
-    ) -> Result<(), Error> {
+    /// Looks up an installation in a step of its own, so that the connection's other calls do not wait.
+    fn resolve(&mut self, stream: u64, arrived: Arrived) -> Result<(), Error> {
         let (codec, bytes) = request::codec_and_size(&arrived.call);
         self.check_room(bytes).map_err(|error| error.at("v1"))?;
         let (times_out_at, trace) = (Some(arrived.lookup_deadline() + DEADLINE_GRACE), arrived.trace);
-        let ingress = self.ingress.clone();
+        let (ingress, caller) = (self.ingress.clone(), self.caller.clone());
         let resolving = async move {
-            match request::resolve(&ingress, &mut arrived, caller, unscreened).await {
+            let address = ingress.catalogue.address(&arrived.call.service, &arrived.call.endpoint);
+            match ingress.resolve(&caller, address.expect("the name is not a built-in one")).await {
                 Ok((caller, operation)) => (stream, Done::Resolved(Box::new((arrived, caller, operation)))),
                 Err(error) => (stream, Done::Answered(Err(error))),
             }
         };
         let (abort, resolved) = (self.start(resolving.boxed()), declared::resolved("v1".into(), &Default::default()));
-        self.table.insert(stream, Live { resolved, codec, times_out_at, flow, abort, bytes, trace });
+        self.table.insert(stream, Live { resolved, codec, times_out_at, flow: Flow::default(), abort, bytes, trace });
         Ok(())
     }
 
@@ -262,21 +253,11 @@ impl Connection {
     ) -> Result<(), Error> {
         let (codec, sent) = request::codec_and_size(&arrived.call);
         let (resolved, request) =
-            match request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))? {
-                request::Prepared::Ready(resolved, request) => (resolved, request),
-                request::Prepared::Unscreened(call) => {
-                    let (arrived, caller, operation) = *call;
-                    return self.resolve(stream, arrived, caller, Some(operation), flow);
-                }
-            };
+            request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))?;
         let (bytes, times_out_at) = (request.body.len(), Some(request.deadline + DEADLINE_GRACE));
         let trace = self.ingress.calls.context_for(request.trace);
-        let takes_data = self.takes_refusal_data && resolved.endpoint.kind != wire::Kind::Stream;
-        let done = move |(answer, FailedAt { data, .. }): (Result<IngressResponse, Error>, FailedAt)| {
-            let attach = |error| FailedAt::attach(error, takes_data && data.is_some(), |at| at.data = data);
-            (stream, Done::Answered(answer.map_err(attach)))
-        };
-        let enter = || self.ingress.enter_detailed(&resolved, request).map(done).boxed();
+        let done = move |answer| (stream, Done::Answered(answer));
+        let enter = || self.ingress.enter(&resolved, request).map(done).boxed();
         let mut step = sdk::trace::with(trace, enter);
         // A query that need not wait is answered here, and never enters the table. It must not overtake an earlier call.
         if resolved.endpoint.kind == wire::Kind::Query && self.steps.is_empty() && self.has_capacity() {

@@ -24,8 +24,6 @@ pub struct Arrived {
     pub received: Instant,
     /// The time limit that the caller has set.
     pub time_limit: Option<Duration>,
-    /// Whether the edition of the addressed data has been applied.
-    pub is_screened: bool,
 }
 
 impl Arrived {

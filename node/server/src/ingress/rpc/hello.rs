@@ -33,14 +33,14 @@ pub enum Origin {
     Tunnel(Box<Result<Caller, Error>>),
 }
 
-/// Authenticates the client, and also returns its agent. A refusal is sent to the client and returned for the log.
+/// Authenticates the client. A refusal is sent to the client and returned for the log.
 pub async fn receive(
     stream: &mut impl Socket,
     input: &mut BytesMut,
     origin: Origin,
     ingress: &IngressState,
     deadline: Instant,
-) -> Result<Option<(Caller, String)>, String> {
+) -> Result<Option<Caller>, String> {
     let frame = match timeout_at(deadline, first_frame(stream, input)).await {
         Ok(frame) => frame?,
         Err(_) => return Err("the peer sent no hello in time".into()),
@@ -59,7 +59,7 @@ pub async fn receive(
             let payload = codec::encode(&welcome).map_err(|why| why.to_string())?;
             send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|error| error.to_string())?;
             tracing::debug!(agent = hello.agent, "a client connected");
-            Ok(Some((caller, hello.agent)))
+            Ok(Some(caller))
         }
         Err(refused) => {
             let why = format!("refused: {}", refused.detail);

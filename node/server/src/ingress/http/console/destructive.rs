@@ -2,14 +2,10 @@
 //! forms empty and asks for confirmation before it sends them.
 
 use sdk::describe::{DescribedEndpoint, Field};
-use wire::Endpoint;
-use wire::unknown::has_destructive_verb;
+use wire::{Endpoint, has_destructive_verb};
 
 /// Returns whether the endpoint is destructive. That is the case if it has the `destructive` flag, if it accepts an
 /// operation such as `delete` (as `db.Batch` does), or if it has a name such as `Pop` or `KVDelete`.
-///
-/// Endpoints of the last two kinds do not set the flag, because they would then refuse unknown fields that released
-/// versions ignore.
 pub fn is_destructive(endpoint: &Endpoint, described: &DescribedEndpoint) -> bool {
     !endpoint.reads && (endpoint.destructive || suggests_deletion(described))
 }
@@ -41,7 +37,7 @@ mod tests {
         let mut found = vec![];
         for service in services::all() {
             for described in sdk::describe::describe(std::slice::from_ref(&service)).remove(0).endpoints {
-                if is_destructive(service.versions(&described.name).unwrap().released(), &described) {
+                if is_destructive(service.public_endpoint(&described.name).unwrap(), &described) {
                     found.push(format!("{}.{}", service.name(), described.name));
                 }
             }

@@ -188,7 +188,7 @@ impl FileTarget {
         request_id: RequestId,
         deadline: Instant,
     ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
-        let resolved = ingress.catalogue.find_any_version(R::SERVICE, R::ENDPOINT)?.clone();
+        let resolved = ingress.catalogue.find(R::SERVICE, R::ENDPOINT)?.clone();
         let (caller, trace) = (self.caller.clone(), self.trace);
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         let answered = admitted::run(ingress, &resolved, ingress_request).await?;

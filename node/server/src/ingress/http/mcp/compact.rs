@@ -9,8 +9,7 @@ use axum::http::request::Parts;
 use serde_json::{Map, Value, json};
 use std::cmp::Reverse;
 use wire::Error;
-use wire::error::reasons::{BAD_BODY, NO_SUCH_ENDPOINT};
-use wire::unknown::Strictness;
+use wire::error::reasons::{BAD_BODY, NO_SUCH_ENDPOINT, UNKNOWN_FIELD};
 
 const MATCHES_MAX: usize = 10;
 const TEXT_BYTES_MAX: usize = 500;
@@ -43,25 +42,25 @@ pub async fn call(ingress: &IngressState, caller: &Caller, parts: &Parts, mut pa
     let given = params.as_object_mut()?.shift_remove("arguments").unwrap_or_default();
     let installations = match tools::installations(ingress, caller, &given["name"]).await {
         Ok(installations) => installations,
-        Err(error) => return Some(tools::result(Err(error.at("mcp")), &[])),
+        Err(error) => return Some(tools::result(Err(error.at("mcp")))),
     };
     let allowed = tools::allowed(ingress, caller, &installations);
     let answer = match params["name"].as_str()? {
         "search" => only_text(&given, "query").map(|query| search(&allowed, query)),
         "describe" => only_text(&given, "name").and_then(|name| find(&allowed, name)).map(Tool::definition),
         "call" => match parse_call(&allowed, given) {
-            Ok((tool, arguments)) => return Some(tool.call(ingress, parts, arguments, Strictness::Strict).await),
+            Ok((tool, arguments)) => return Some(tool.call(ingress, parts, arguments).await),
             Err(error) => Err(error),
         },
         _ => return None,
     };
-    Some(tools::result(answer.map_err(|error| error.at("mcp")), &[]))
+    Some(tools::result(answer.map_err(|error| error.at("mcp"))))
 }
 
 /// Returns the text argument `name`, and refuses any other argument.
 fn only_text<'a>(given: &'a Value, name: &str) -> Result<&'a str, Error> {
     if let Some(other) = given.as_object().into_iter().flat_map(Map::keys).find(|other| *other != name) {
-        return Err(tools::unknown_arguments(&format!("{other:.64}")));
+        return Err(UNKNOWN_FIELD.refuse(format!("nothing was done, because this argument is unknown: {other:.64}")));
     }
     match &given[name] {
         Value::Null if given.is_object() || given.is_null() => Ok(""),

@@ -5,7 +5,6 @@
 //! resources, prompts and streaming tools are not supported. A client sends an ordinary token.
 
 mod compact;
-mod released;
 mod tools;
 
 use super::{body, origin, reply};

@@ -1,10 +1,8 @@
 //! Presents endpoints as MCP tools, with names such as `wallet_Credit`. From the token check onwards, a tool call takes
 //! the same path as any HTTP call.
 
-use super::released;
 use crate::accounts::risk::Risk;
 use crate::accounts::{Caller, scope};
-use crate::described::{outline, unknown_fields};
 use crate::ingress::http::admitted::{Admitted, run};
 use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::console::destructive::is_destructive;
@@ -17,7 +15,6 @@ use std::time::Instant;
 use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
 
 /// The request id argument of every tool that writes. It exists because a model cannot set `Idempotency-Key`.
@@ -83,30 +80,19 @@ pub async fn list(ingress: &IngressState, caller: &Caller) -> Result<Value, Erro
 pub async fn call(ingress: &IngressState, caller: &Caller, parts: &Parts, mut params: Value) -> Option<Value> {
     let installations = match installations(ingress, caller, &params["name"]).await {
         Ok(installations) => installations,
-        Err(error) => return Some(result(Err(error.at("mcp")), &[])),
+        Err(error) => return Some(result(Err(error.at("mcp")))),
     };
     let tool =
         offered(ingress).chain(of_installations(ingress, &installations)).find(|tool| params["name"] == tool.name())?;
-    let strictness = if tool.can_lose_data() { Strictness::Strict } else { Strictness::Lenient };
-    Some(tool.call(ingress, parts, params["arguments"].take(), strictness).await)
+    Some(tool.call(ingress, parts, params["arguments"].take()).await)
 }
 
 /// Returns a reply or an error as the result of a tool.
-pub fn result(answer: Result<Value, Error>, ignored: &[String]) -> Value {
+pub fn result(answer: Result<Value, Error>) -> Value {
     let is_error = answer.is_err();
     let result = answer.unwrap_or_else(|error| reply::object(&error));
-    let mut content = vec![json!({"type": "text", "text": crate::ingress::json::print(&result)})];
-    if !ignored.is_empty() {
-        // A model does not see response headers.
-        let text = format!("These arguments are unknown and were ignored: {}", ignored.join(", "));
-        content.push(json!({"type": "text", "text": text}));
-    }
+    let content = [json!({"type": "text", "text": crate::ingress::json::print(&result)})];
     json!({"content": content, "structuredContent": result, "isError": is_error})
-}
-
-/// Returns the error for arguments that a tool does not have.
-pub fn unknown_arguments(names: &str) -> Error {
-    reasons::UNKNOWN_FIELD.refuse(format!("nothing was done, because these arguments are unknown: {names}"))
 }
 
 impl Tool<'_> {
@@ -158,40 +144,21 @@ impl Tool<'_> {
     }
 
     fn can_lose_data(self) -> bool {
-        // Nothing is known about what a package does with an unknown argument.
-        let Some(endpoint) = self.built_in else { return true };
-        let overwrites = match endpoint.has(Property::BuiltIn) {
-            true => endpoint.has(Property::Overwrites),
-            false => !endpoint.reads && released::overwrites(endpoint.name),
-        };
-        overwrites || is_destructive(endpoint, self.described)
+        // Only our own endpoints declare whether they overwrite data.
+        let declaring = self.built_in.filter(|endpoint| endpoint.has(Property::BuiltIn));
+        declaring.is_none_or(|endpoint| endpoint.has(Property::Overwrites) || is_destructive(endpoint, self.described))
     }
 
-    pub async fn call(self, ingress: &IngressState, parts: &Parts, arguments: Value, strictness: Strictness) -> Value {
-        let mut ignored = vec![];
-        let answer = self.enter(ingress, parts, arguments, strictness, &mut ignored).await;
+    pub async fn call(self, ingress: &IngressState, parts: &Parts, arguments: Value) -> Value {
+        let answer = self.enter(ingress, parts, arguments).await;
         let id = format!("{}.{}", self.service.name, self.described.name).to_lowercase();
-        result(answer.map_err(|error| error.at(&id)), &ignored)
+        result(answer.map_err(|error| error.at(&id)))
     }
 
-    async fn enter(
-        self,
-        ingress: &IngressState,
-        parts: &Parts,
-        mut arguments: Value,
-        strictness: Strictness,
-        ignored: &mut Vec<String>,
-    ) -> Result<Value, Error> {
-        let mut admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
+    async fn enter(self, ingress: &IngressState, parts: &Parts, mut arguments: Value) -> Result<Value, Error> {
+        let admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
         let id = self.take_request_id(&mut arguments);
-        let undeclared = self.built_in.is_none().then(|| unknown_fields(&outline(&self.described.request), &arguments));
-        let mut parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
-        let empty = admitted.apply_edition(ingress, &parsed).await?;
-        let unknown = undeclared.map_or_else(|| admitted.check_fields(&mut parsed), Ok)?;
-        if strictness == Strictness::Strict && !unknown.is_empty() {
-            return Err(unknown_arguments(&unknown.join(", ")));
-        }
-        *ignored = unknown.into_iter().chain(empty.labelled()).collect();
+        let parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
         let (resolved, mut request) = admitted.prepare(parsed, Instant::now())?;
         scope::allow_request(&ingress.mcp, &resolved.endpoint, &request.body)?;
         if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {

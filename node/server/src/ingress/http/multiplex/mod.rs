@@ -3,10 +3,10 @@
 //!
 //! | from | frame | meaning |
 //! |---|---|---|
-//! | client | `{id, open: "db/Watch", request, token, timeout_ms, edition}` | Opens a stream. Each `id` is larger than the last |
+//! | client | `{id, open: "db/Watch", request, token, timeout_ms}` | Opens a stream. Each `id` is larger than the last |
 //! | client | `{id, took: N}` | The application has received N more items |
 //! | client | `{id, close: true}` | Ends the stream |
-//! | node | `{id, live: true, time, ignored_fields}` | The stream is live. `time` is the node's time just before it opened the stream |
+//! | node | `{id, live: true, time}` | The stream is live. `time` is the node's time just before it opened the stream |
 //! | node | `{id, item}` | An item |
 //! | node | `{id, end: true}`, `{id, error, trace_id}` | The stream's last frame |
 //! | node | `{}` | A heartbeat, because a page cannot see pings |
@@ -45,16 +45,14 @@ pub const STREAMS_MAX: usize = 100;
 
 type Session = super::socket::Session<TokioIo<Upgraded>>;
 
-/// A frame from the client.
+/// A frame from the client. Other fields are ignored, because stored pages have their own copy of the client.
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Frame {
     id: u64,
     open: Option<String>,
     request: Option<Value>,
     token: Option<String>,
     timeout_ms: Option<u64>,
-    edition: Option<i32>,
     took: Option<usize>,
     #[serde(default)]
     close: bool,
@@ -152,8 +150,8 @@ impl Connection {
             _ => return Ok(None),
         };
         match frame {
-            Frame { id, open: Some(path), request, token, timeout_ms, edition, took: None, close: false } => {
-                return self.open(id, Opening { path, request, token, timeout_ms, edition });
+            Frame { id, open: Some(path), request, token, timeout_ms, took: None, close: false } => {
+                return self.open(id, Opening { path, request, token, timeout_ms });
             }
             Frame { id, open: None, took: Some(count), close: false, .. } => self.record_taken(id, count)?,
             Frame { id, open: None, took: None, close: true, .. } => drop(self.streams.remove(&id)),
@@ -193,9 +191,9 @@ impl Connection {
     fn handle_event(&mut self, id: u64, event: Event) -> Option<String> {
         let stream = self.streams.get_mut(&id)?;
         Some(match event {
-            Event::Live { taker, time, ignored } => {
+            Event::Live { taker, time } => {
                 stream.taker = Some(taker);
-                json!({"id": id, "live": true, "time": time, "ignored_fields": ignored}).to_string()
+                json!({"id": id, "live": true, "time": time}).to_string()
             }
             Event::Item { json, share } => {
                 stream.untaken.push_back(share);

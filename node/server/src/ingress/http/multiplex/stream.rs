@@ -16,7 +16,6 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
-use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::{Error, Kind, Rfc3339, error::reasons};
 
@@ -33,7 +32,6 @@ pub struct Opening {
     pub request: Option<Value>,
     pub token: Option<String>,
     pub timeout_ms: Option<u64>,
-    pub edition: Option<i32>,
 }
 
 /// What a stream reports to its connection.
@@ -41,7 +39,6 @@ pub enum Event {
     Live {
         taker: Taker,
         time: Rfc3339,
-        ignored: Vec<String>,
     },
     /// Dropping `share` returns the item's part of the window.
     Item {
@@ -64,17 +61,15 @@ pub async fn run(
     id: u64,
     events: mpsc::Sender<(u64, Event)>,
 ) {
-    let mut failed_at = FailedAt::default();
     let context = ingress.calls.context_for(headers::traceparent(&parts.headers).unwrap_or_default().0);
     let ended = match set_headers(&mut parts, &opening) {
-        Ok(()) => forward(&ingress, &parts, opening, context, id, &events, &mut failed_at).await,
+        Ok(()) => forward(&ingress, &parts, opening, context, id, &events).await,
         Err(error) => Err(error),
     };
     let last = match ended {
         Ok(()) => Event::Ended,
         Err(error) => {
-            let mut object = reply::object_for(&error, origin::credential(&parts));
-            failed_at.add_to(&mut object);
+            let object = reply::object_for(&error, origin::credential(&parts));
             Event::Failed { error: object, trace_id: sdk::hex(&context.trace) }
         }
     };
@@ -91,9 +86,6 @@ fn set_headers(parts: &mut Parts, opening: &Opening) -> Result<(), Error> {
     if let Some(ms) = opening.timeout_ms {
         parts.headers.insert(headers::TIMEOUT, ms.into());
     }
-    if let Some(year) = opening.edition {
-        parts.headers.insert(headers::EDITION, year.into());
-    }
     // A request id in the handshake would be shared by all streams.
     parts.headers.remove(headers::IDEMPOTENCY_KEY);
     Ok(())
@@ -106,36 +98,30 @@ async fn forward(
     context: Trace,
     id: u64,
     events: &mpsc::Sender<(u64, Event)>,
-    failed_at: &mut FailedAt,
 ) -> Result<(), Error> {
     let (arrived, opening) = (Instant::now(), call::OpeningTime::now(ingress));
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
-    let mut admitted = within(context, pin!(Admitted::named(ingress, parts, service, endpoint))).await?;
-    let released = admitted.operation.released().clone();
-    let at_endpoint = |error: Error| error.at(&released.id);
+    let admitted = within(context, pin!(Admitted::named(ingress, parts, service, endpoint))).await?;
+    let called = admitted.operation.resolved().clone();
+    let at_endpoint = |error: Error| error.at(&called.id);
     let no_stream =
         || at_endpoint(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
-    if released.endpoint.kind != Kind::Stream {
+    if called.endpoint.kind != Kind::Stream {
         return Err(no_stream());
     }
-    let mut parsed = request.map_or(ParsedBody::Nothing, ParsedBody::Json);
-    let empty = admitted.apply_edition(ingress, &parsed).await?;
-    let ignored = [admitted.check_fields(&mut parsed)?, empty.0].concat();
-    let (resolved, request) = admitted.prepare(parsed, arrived)?;
-    let answer;
-    (answer, *failed_at) = within(context, pin!(admitted::run_detailed(ingress, &resolved, request))).await;
-    let IngressResponse::Items(mut items) = answer? else {
+    let (resolved, request) = admitted.prepare(request.map_or(ParsedBody::Nothing, ParsedBody::Json), arrived)?;
+    let answer = within(context, pin!(admitted::run(ingress, &resolved, request))).await?;
+    let IngressResponse::Items(mut items) = answer else {
         return Err(no_stream());
     };
     let time = opening.get(ingress).unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns()));
-    let mut event = Event::Live { taker: items.taker(), time, ignored };
+    let mut event = Event::Live { taker: items.taker(), time };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {
         // Reserve an item's minimum share of the flow control window before receiving the item. Receiving checks that
         // the token is still valid, and that check should come after most of the wait for a slow client.
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(at_endpoint)?;
         let Some(item) = items.recv().await else { break };
-        let item = item.inspect_err(|_| *failed_at = items.failed_at());
         let json = resolved.printed(&item.map_err(at_endpoint)?)?;
         let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
         share.merge(reserve(&window, rest).await.map_err(at_endpoint)?);

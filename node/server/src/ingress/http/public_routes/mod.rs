@@ -287,6 +287,7 @@ fn redact_for_visitors(error: Error) -> Error {
     if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
         return NO_SUCH_LINK.refuse("not found");
     }
+    let error = error.without_details();
     let is_about_the_request = error.source == Source::Service || matches!(error.code, 400 | 409 | 413);
     if is_about_the_request { error } else { Error { detail: error.status().into(), ..error } }
 }

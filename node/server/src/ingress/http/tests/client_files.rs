@@ -21,7 +21,7 @@ async fn the_account_document_has_every_public_endpoint_and_no_other() {
     let reply = send(&ingress(Fake::echo(), |_| {}), request("GET", "/account.openapi.json", &[], "")).await;
     let paths: BTreeSet<String> = reply.json()["paths"].as_object().unwrap().keys().cloned().collect();
     let public = crate::accounts::api::endpoints().into_iter().filter(|endpoint| !endpoint.internal);
-    assert_eq!(paths, public.map(|endpoint| format!("/v1/account/{}", endpoint.public_name())).collect());
+    assert_eq!(paths, public.map(|endpoint| format!("/v1/account/{}", endpoint.name)).collect());
     let fields = &reply.json()["components"]["schemas"]["account.RevokeTokenRequest"]["properties"];
     assert_eq!(fields.as_object().unwrap().keys().collect::<Vec<_>>(), ["account", "id"]);
 }

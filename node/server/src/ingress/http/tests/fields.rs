@@ -1,5 +1,4 @@
-//! Tests of extensions (newer versions of an endpoint with more fields) and of the unknown-field policy, in JSON
-//! bodies, forms, queries and MCP.
+//! Tests the rules for fields in JSON bodies, forms, queries and MCP.
 
 use super::*;
 use crate::ingress::Catalogue;
@@ -8,16 +7,15 @@ use crate::testing::CreditResponse;
 use wire::Format;
 
 wire::endpoints! { shop:
-    Command Order(OrderRequest) -> CreditResponse, key id or "default";
-    extends(OrderRequest) Command OrderV2(OrderV2Request) -> OrderV2Response, key id or "default";
+    [NeverEmpty("id")] Command Order(OrderRequest) -> CreditResponse, key id or "default";
+    since(Format(9)) Command Refund(RefundRequest) -> CreditResponse, key id;
 }
 
 wire::api_types! {
     /// Orders something.
     pub struct OrderRequest { pub id: String, pub amount: i64 }
-    /// Orders something, perhaps as a gift.
-    pub struct OrderV2Request { pub id: String, pub amount: i64, pub gift: bool }
-    pub struct OrderV2Response { pub balance: i64, pub note: String, pub part: Option<crate::testing::Part>, pub fee: i64 }
+    /// Refunds an order.
+    pub struct RefundRequest { pub id: String }
 }
 
 struct Active(Format);
@@ -35,10 +33,10 @@ impl Status for Active {
 }
 
 fn shop(fake: Arc<Fake>, active: Format) -> Arc<IngressState> {
-    let service = sdk::Service::new("shop", "A service with an extension");
+    let service = sdk::Service::new("shop", "A service with a target");
     let service = service
         .command(|_, _: OrderRequest| Ok(CreditResponse::default()))
-        .command(|_, _: OrderV2Request| Ok(OrderV2Response::default()));
+        .command(|_, _: RefundRequest| Ok(CreditResponse::default()));
     ingress(fake, |ingress| {
         ingress.catalogue = Catalogue::new(&[service]);
         ingress.status = Arc::new(Active(active));
@@ -62,83 +60,81 @@ fn each_way(name: &str, value: &str) -> [Request<Body>; 3] {
 }
 
 #[tokio::test]
-async fn a_request_with_a_new_field_uses_the_newer_endpoint_version_once_its_format_is_active() {
-    for (gift, active, endpoint, fee) in [
-        ("false", Format::V3, "Order", Value::Null),
-        ("false", Format::V4, "Order", Value::Null),
-        ("true", Format::V4, "OrderV2", json!("0")),
+async fn an_endpoint_of_a_later_format_is_refused_until_that_format_is_active() {
+    for (active, code, calls) in [(Format::V8, 503, 0), (Format(9), 200, 1)] {
+        let fake = Fake::echo();
+        let reply = send(&shop(fake.clone(), active), post("/v1/shop/Refund", r#"{"id":"a"}"#)).await;
+        assert_eq!((reply.code, fake.seen().len()), (code, calls), "{}", reply.text);
+    }
+}
+
+#[tokio::test]
+async fn an_unknown_field_or_an_empty_target_is_refused_wherever_it_is_sent() {
+    let fake = Fake::echo();
+    let ingress = shop(fake.clone(), Format::V8);
+    for (name, value, reason, detail) in [
+        ("comment", "hi", "unknown_field", "`comment`"),
+        ("shop_id", "ada", "unknown_field", "did you mean `id`"),
+        ("id", "", "bad_field", "must not be null or empty"),
     ] {
-        for request in each_way("gift", gift) {
-            let fake = Fake::echo();
-            let reply = send(&shop(fake.clone(), active), request).await;
-            assert_eq!((reply.code, &reply.json()["fee"], fake.seen()[0].endpoint), (200, &fee, endpoint));
-            assert_eq!(reply.header("commons-ignored-fields"), "");
+        for request in each_way(name, value) {
+            let reply = send(&ingress, request).await;
+            assert_eq!((reply.code, &reply.json()["reason"]), (400, &json!(reason)));
+            assert!(reply.text.contains(detail), "{}", reply.text);
         }
     }
-    for request in each_way("gift", "true") {
-        let fake = Fake::echo();
-        let reply = send(&shop(fake.clone(), Format::V3), request).await;
-        assert_eq!((reply.code, &reply.json()["reason"], fake.seen().len()), (503, &json!("upgrade_pending"), 0));
-    }
-}
-
-#[tokio::test]
-async fn a_newer_version_of_an_endpoint_has_no_path_or_scope_of_its_own() {
-    let ingress = shop(Fake::echo(), Format::V4);
-    assert_eq!(send(&ingress, post("/v1/shop/OrderV2", "{}")).await.code, 404);
-    assert!(crate::ingress::scopes::check("shop:OrderV2", &ingress.catalogue).is_err());
-    let extension = ingress.catalogue.find_any_version("shop", "OrderV2").unwrap();
-    assert!(crate::accounts::scope::allow(&["shop:Order".into()], &extension.endpoint).is_ok());
-}
-
-#[tokio::test]
-async fn a_harmless_unknown_field_is_reported_unless_strict_mode_refuses_it() {
-    let fake = Fake::echo();
-    let ingress = shop(fake.clone(), Format::V4);
-    for request in each_way("comment", "hi") {
-        let reply = send(&ingress, with(request, "commons-strict", "true")).await;
-        assert_eq!((reply.code, &reply.json()["reason"]), (400, &json!("unknown_field")));
-    }
-    for request in each_way("shop_id", "ada") {
-        let reply = send(&ingress, request).await;
-        assert!(reply.code == 400 && reply.text.contains("did you mean `id`"), "{}", reply.text);
-    }
-    assert_eq!(send(&ingress, with(post("/v1/shop/Order", "{}"), "commons-strict", "yes")).await.code, 400);
     assert!(fake.seen().is_empty());
-    for request in each_way("comment", "hi") {
-        let reply = send(&ingress, request).await;
-        assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, "comment"));
+}
+
+#[tokio::test]
+async fn every_endpoint_of_the_node_itself_refuses_an_unknown_field() {
+    let fake = Fake::echo();
+    let ingress = shop(fake.clone(), Format::V8);
+    let data_sets = service_support_data::store::endpoints();
+    let all = crate::system::endpoints().chain(crate::accounts::api::endpoints()).chain(data_sets);
+    for endpoint in all.filter(|endpoint| !endpoint.internal) {
+        let path = format!("/v1/{}/{}", endpoint.service, endpoint.name);
+        let reply = send(&ingress, post(&path, r#"{"no_such_field":1}"#)).await;
+        assert_eq!(reply.json()["reason"], "unknown_field", "{path}");
     }
-    // The query already gives the target `id`, so the unknown `shop_id` in the body is not treated as an attempt to
-    // name the target.
-    let reply = send(&ingress, post("/v1/shop/Order?id=ada", r#"{"shop_id":"ada","amount":"x"}"#)).await;
-    assert_eq!((&reply.json()["reason"], reply.header("commons-ignored-fields")), (&json!("bad_body"), "shop_id"));
+    assert!(fake.seen().is_empty());
 }
 
 #[tokio::test]
-async fn the_ignored_fields_header_stays_within_proxy_size_limits() {
-    let fields: serde_json::Map<_, _> = (0..40).map(|n| (format!("{n}{}", "é".repeat(40)), json!(1))).collect();
-    let reply = send(&shop(Fake::echo(), Format::V4), post("/v1/shop/Order", json!(fields).to_string())).await;
-    assert!(reply.code == 200 && (1..=1024).contains(&reply.header("commons-ignored-fields").len()));
+async fn the_headers_of_stored_pages_are_accepted_and_change_nothing() {
+    let ingress = shop(Fake::echo(), Format::V8);
+    for (name, value) in [("commons-edition", "2027"), ("commons-edition", "2026"), ("commons-strict", "false")] {
+        for (body, code) in [(r#"{"amount":5}"#, 200), (r#"{"comment":"hi"}"#, 400)] {
+            assert_eq!(send(&ingress, with(post("/v1/shop/Order", body), name, value)).await.code, code, "{name}");
+        }
+    }
 }
 
 #[tokio::test]
-async fn mcp_tool_calls_follow_the_unknown_field_policy() {
-    let ingress = shop(Fake::echo(), Format::V4);
+async fn a_release_is_read_without_any_other_header() {
+    let ingress = shop(Fake::echo(), Format::V8);
+    for (release, reason) in [("shop%2F3", Value::Null), ("shop", json!("bad_release"))] {
+        let reply = send(&ingress, with(post("/v1/shop/Order", "{}"), "commons-release", release)).await;
+        assert_eq!(reply.json()["reason"], reason);
+    }
+}
+
+#[tokio::test]
+async fn mcp_tool_calls_follow_the_rules_for_fields() {
+    let ingress = shop(Fake::echo(), Format::V8);
     let call = async |arguments: Value| {
         let params = json!({"name": "shop_Order", "arguments": arguments});
         let message = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params});
         send(&ingress, post("/mcp", message.to_string())).await.json()["result"].take()
     };
-    let result = call(json!({"gift": true, "comment": "hi", "_request_id": "a"})).await;
-    assert_eq!(result["structuredContent"]["fee"], "0");
-    assert_eq!(result["content"][1]["text"], "These arguments are unknown and were ignored: comment");
+    assert_eq!(call(json!({"amount": 5, "_request_id": "a"})).await["isError"], false);
+    assert_eq!(call(json!({"id": null})).await["structuredContent"]["reason"], "bad_field");
     assert_eq!(call(json!({"shop_id": "ada"})).await["structuredContent"]["reason"], "unknown_field");
 }
 
 #[tokio::test]
 async fn the_newest_mcp_revision_requires_metadata_and_accepts_a_base64_tool_name() {
-    let ingress = shop(Fake::echo(), Format::V4);
+    let ingress = shop(Fake::echo(), Format::V8);
     let version = json!({"io.modelcontextprotocol/protocolVersion": "2026-07-28"});
     let whole = wire::coerce::merge(version.clone(), json!({"io.modelcontextprotocol/clientCapabilities": {}}));
     for (name, meta, status, code) in [

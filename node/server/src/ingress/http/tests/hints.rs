@@ -33,7 +33,7 @@ async fn dev_mode_warns_when_it_ignores_a_token() {
         assert_eq!(call(&format!("token={TOKEN}"), authorization).await.code, 401);
     }
     assert!(fake.seen().is_empty());
-    assert_eq!(call("token=abc", "").await.header("commons-ignored-fields"), "token");
+    assert_eq!(call("token=abc", "").await.json()["reason"], "unknown_field");
     for (authorization, warns) in [("Bearer undefined", true), ("", false), (&format!("Bearer {TOKEN}"), false)] {
         let reply = call("", authorization).await;
         assert_eq!((reply.code, reply.header("commons-warning").contains("--require-token")), (200, warns));

@@ -66,7 +66,7 @@ async fn a_stream_is_live_then_sends_its_items_and_ends() {
 async fn streams_are_admitted_separately_and_a_rejection_ends_only_that_stream() {
     let fake = endless(0);
     let ingress = ingress(fake.clone(), |_| {});
-    let mut client = Client::connect(&ingress, &[("commons-strict", "true")]).await;
+    let mut client = Client::connect(&ingress, &[]).await;
     assert_eq!(client.watch(1).await["live"], true);
     let rows = [
         (json!({"open": "demo/Watch"}), "unauthorized"),
@@ -86,6 +86,14 @@ async fn streams_are_admitted_separately_and_a_rejection_ends_only_that_stream()
         assert_eq!(answer["trace_id"].as_str().map(str::len), Some(32), "{frame}");
     }
     assert_eq!((fake.seen().len(), ingress.gate.inside(Counted::Stream)), (1, 1));
+}
+
+#[tokio::test]
+async fn a_frame_may_have_fields_that_the_node_lacks() {
+    let ingress = ingress(endless(0), |_| {});
+    let mut client = Client::connect(&ingress, &[]).await;
+    client.send(json!({"id": 1, "open": "demo/Watch", "token": TOKEN, "edition": 2027})).await;
+    assert_eq!(client.next().await["live"], true);
 }
 
 #[tokio::test]

@@ -29,17 +29,16 @@ use serde::{Serialize, de::DeserializeOwned};
 use service_support_guest::code::Piece;
 use service_support_guest::gateway::{Context, SERVICES};
 use service_support_guest::http::{
-    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span, user_header,
+    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, Owned, Resolve, Serve, Span, user_header,
 };
 use service_support_guest::visit::{SIGNAL, VISIT, Visit};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::endpoint::property::Property;
-use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Error, Format, error::reasons};
+use wire::{Error, error::reasons};
 
 /// The default time limit of a function or app, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);
@@ -64,8 +63,6 @@ pub(super) struct GuestRoute {
     prefix: &'static str,
     resolve: Arc<ResolvedEndpoint>,
     owners: RecentOwners,
-    /// The handler that answers before format 5 is active.
-    serve: Arc<ResolvedEndpoint>,
     visit: Arc<ResolvedEndpoint>,
     signal: Arc<ResolvedEndpoint>,
     /// The query that reads stored bodies, which only apps have.
@@ -98,9 +95,9 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
             Some(Arc::new(ResolvedEndpoint::of(crate::accounts::callable(found.clone()))))
         };
         let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
-        let (serve, visit, signal) = (endpoint("Serve")?, endpoint(VISIT)?, endpoint(SIGNAL)?);
+        let (visit, signal) = (endpoint(VISIT)?, endpoint(SIGNAL)?);
         let (owners, content) = (RecentOwners::default(), endpoint("ReadContent"));
-        Some(Arc::new(GuestRoute { prefix, resolve, owners, serve, visit, signal, content }))
+        Some(Arc::new(GuestRoute { prefix, resolve, owners, visit, signal, content }))
     };
     SERVICES.iter().filter_map(route).collect()
 }
@@ -115,7 +112,7 @@ pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> 
 
 /// Returns the target of a request that was sent to the dedicated host of the app `id`.
 pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, owned: Option<Owned>, parts: &Parts) -> Option<Target> {
-    let route = routes.iter().find(|route| route.serve.endpoint.has(Property::ServesSites))?.clone();
+    let route = routes.iter().find(|route| route.visit.endpoint.has(Property::ServesSites))?.clone();
     let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
     let rest = format!("/{}", target.strip_prefix('/').unwrap_or(target));
     Some(Target { route, id: id.into(), rest, origin: Origin::Route, owned })
@@ -131,17 +128,17 @@ pub(super) async fn answer(ingress: Arc<IngressState>, target: Target, parts: Pa
     let route = route.as_ref().and_then(|route| route.to_str().ok()).unwrap_or_default();
     match (observed, &served) {
         (Some(observed), Ok(response)) => observed.responded(response.status().as_u16(), route),
-        (Some(observed), Err(error)) => observed.end(Some(error), &FailedAt::default()),
+        (Some(observed), Err(error)) => observed.end(Some(error)),
         (None, _) => {}
     }
-    let service = target.route.serve.endpoint.service;
+    let service = target.route.visit.endpoint.service;
     let mut response = served.unwrap_or_else(|error| {
         let mut response = reply::error(&Error { id: service.into(), ..error });
         reply::explain_unauthorized(&mut response, || credential(&parts));
         response
     });
     match target.origin {
-        Origin::Node if target.route.serve.endpoint.has(Property::ServesSites) => {
+        Origin::Node if target.route.visit.endpoint.has(Property::ServesSites) => {
             sandboxing::add_security_headers(response.headers_mut())
         }
         Origin::Node => sandboxing::add_headers_of_function(&mut response),
@@ -202,11 +199,9 @@ async fn serve(
     unserved: &mut Option<Unserved>,
     observed: &mut Option<Observed>,
 ) -> Result<Response, Error> {
-    let format = ingress.status.active_format();
-    let user = match route.serve.endpoint.has(Property::ServesSites) {
-        // Older nodes do not keep the stored responses of users apart.
-        true if format >= Format::V6 => user::signed_in(ingress, &owned.account, &parts.headers).await?,
-        _ => None,
+    let user = match route.visit.endpoint.has(Property::ServesSites) {
+        true => user::signed_in(ingress, &owned.account, &parts.headers).await?,
+        false => None,
     };
     let caller = ingress.access.visitor(&owned.account).await.map_err(redact_for_visitors)?;
     if caller.route().target().is_some_and(|installed| !installed.is_public(&owned.name)) {
@@ -217,9 +212,9 @@ async fn serve(
     headers::keep_trace_state(&parts.headers, caller.host(), &ingress.calls.trace_states);
     observed.describe_visit(&owned.name, parts.method.as_str(), rest);
     observed.set_user(user.as_ref().map_or("", |user| user.id.as_str()));
-    let (trace, can_stream) = (observed.context(format), format >= Format::V5);
+    let trace = observed.context();
     let (body, unread) = match unserved.take() {
-        Some(Unserved::Arriving(body)) => upload::start(ingress, &parts.headers, body, can_stream).await?,
+        Some(Unserved::Arriving(body)) => upload::start(ingress, &parts.headers, body).await?,
         Some(Unserved::Whole(body)) => (body, None),
         None => return Err(reasons::PANICKED.refuse("the body of the request has been used")),
     };
@@ -238,13 +233,7 @@ async fn serve(
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name.clone()).request(request).context(context);
     let visit = Visit::default().serve(serve).id(sdk::hex(&rand::random::<[u8; 16]>())).has_more(unread.is_some());
-    let visited = match can_stream {
-        true => relay::visit(ingress, route, caller, trace, &visit, unread, parts).await,
-        false => {
-            let serving = call_as_visitor::<HttpResponse>(ingress, &owned.account, &route.serve, &visit.serve);
-            Box::pin(serving).await.map(|served| (served, None)).map_err(relay::Failed::from)
-        }
-    };
+    let visited = relay::visit(ingress, route, caller, trace, &visit, unread, parts).await;
     if visited.as_ref().is_err_and(|failed| failed.is_unserved) && !visit.has_more {
         *unserved = Some(Unserved::Whole(visit.serve.request.body.0));
     }

@@ -59,9 +59,9 @@ pub(super) async fn visit(
     let request =
         IngressRequest { caller, request_id: RequestId::None, deadline, trace, body: encoded, stale_ok: false };
     // The visit is observed as a whole, so its stream is not counted as another call.
-    let entering = ingress.admit_and_dispatch(&route.visit, request, ingress.status.active_format());
+    let entering = ingress.admit_and_dispatch(&route.visit, request);
     let entered = timeout_at((deadline + DEADLINE_GRACE).into(), entering).await;
-    let entered = entered.unwrap_or_else(|_| Err(too_late(&route.visit))).map_err(wire::failed_at::FailedAt::strip);
+    let entered = entered.unwrap_or_else(|_| Err(too_late(&route.visit)));
     let refused = |error: Error| Failed {
         is_unserved: error.outcome == Outcome::NotRun || error.is(&NOT_FOUND),
         error: redact_for_visitors(error),
@@ -75,17 +75,9 @@ pub(super) async fn visit(
     // The body is dropped with the relay, even while its sender is stalling.
     let mut feeding = JoinSet::new();
     if let Some(unread) = unread {
-        feeding.spawn(signals.clone().feed(unread, piece_requests));
+        feeding.spawn(signals.feed(unread, piece_requests));
     }
-    let has_older_nodes = ingress.status.active_format() < wire::Format::V6;
-    let mut relay = Relay {
-        items,
-        request_piece,
-        signals,
-        has_older_nodes,
-        _feeding: feeding,
-        _guard: parts.extensions.get().cloned(),
-    };
+    let mut relay = Relay { items, request_piece, _feeding: feeding, _guard: parts.extensions.get().cloned() };
     let (mut first, mut time) = (timeout_at(deadline.into(), relay.next()).await, TIME);
     if matches!(first, Ok(Ok(Some(Part { response: None, goes_on: true, .. })))) {
         (first, time) = (timeout(LONG_TIME, relay.next()).await, LONG_TIME);
@@ -125,8 +117,6 @@ struct Relay {
     items: Items,
     /// Asks [`Signals::feed`] to send the guest the next piece of the request body.
     request_piece: mpsc::Sender<()>,
-    signals: Signals,
-    has_older_nodes: bool,
     _feeding: JoinSet<Result<(), Error>>,
     /// Makes a stopping node wait for the guest to finish, as it waits for any request in flight.
     _guard: Option<ConnectionGuard>,
@@ -146,6 +136,7 @@ impl Relay {
         Ok(None)
     }
 
+    /// Passes the body on. Returning early closes the stream, which tells the guest that its visitor has left.
     async fn pump(mut self, pieces: mpsc::Sender<Option<Vec<u8>>>) {
         loop {
             let part = tokio::select! {
@@ -162,11 +153,6 @@ impl Relay {
                 return self.finish().await;
             }
         }
-        // Closing the stream tells the guest that its visitor has left, but a node of release 0.1.2 would stop it.
-        if self.has_older_nodes {
-            let _ = self.signals.send(Signal::default().has_left(true)).await;
-            self.finish().await;
-        }
     }
 
     /// Keeps the stream open until the guest has ended.
@@ -175,9 +161,8 @@ impl Relay {
     }
 }
 
-/// Sends signals to the guest that serves one request: pieces of the body, errors, and that the visitor has left. The
-/// request has already been admitted, so the signals count against no quota.
-#[derive(Clone)]
+/// Sends signals to the guest that serves one request: pieces of the body, and errors. The request has already been
+/// admitted, so the signals count against no quota.
 struct Signals {
     dispatcher: Arc<dyn Dispatch>,
     endpoint: Endpoint,

@@ -47,10 +47,9 @@ pub(super) async fn start(
     ingress: &IngressState,
     headers: &HeaderMap,
     body: Body,
-    can_stream: bool,
 ) -> Result<(Vec<u8>, Option<Unread>), Error> {
     let mut arriving = ingress.gate.arriving();
-    if is_short(headers, &body) || !can_stream || headers.contains_key(header::CONTENT_ENCODING) {
+    if is_short(headers, &body) || headers.contains_key(header::CONTENT_ENCODING) {
         return Ok((body::bytes(headers, body, BODY_BYTES_MAX, &mut arriving).await?, None));
     }
     let length = declared_length(headers);
