@@ -8,10 +8,6 @@ use std::time::Duration;
 /// The address that a node listens on by default.
 pub const NODE_DEFAULT: &str = "127.0.0.1:7070";
 
-/// A client whose agent ends with this text gets the `data` of a refusal attached to its error. The hello has no other
-/// place for that, and an older client would show the attachment as part of the message.
-pub const TAKES_REFUSAL_DATA: &str = " +data";
-
 /// Configures and connects a [`Client`]. Create one with [`Client::builder`].
 #[derive(Clone, Debug, Default)]
 pub struct Builder {
@@ -94,7 +90,7 @@ impl Builder {
             (None, None) => None,
         };
         let tls = ca.map(|pem| Tls::new(&pem)).transpose()?;
-        let pool = Pool::new(nodes, tls, token, agent + TAKES_REFUSAL_DATA);
+        let pool = Pool::new(nodes, tls, token, agent);
         pool.first().await?;
         Ok(Client::new(pool, self.deadline))
     }

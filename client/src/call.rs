@@ -253,12 +253,7 @@ impl Client {
         hash
     }
 
-    async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
-        self.run_with_data(envelope, is_read).await.map_err(|error| error.detach_data().0)
-    }
-
-    /// Makes a call. Its error still has the data of a refusal attached.
-    pub(crate) async fn run_with_data(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
+    pub(crate) async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
         let started = Instant::now();
         let time = self.time_for(envelope);
         let deadline = started + time;

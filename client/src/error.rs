@@ -1,8 +1,6 @@
 //! The client's [`Error`], which says why a call failed and whether it ran.
 
-use serde_json::Value;
 use std::time::Duration;
-use wire::failed_at::FailedAt;
 use wire::{Outcome, Reason};
 
 /// The error of a failed call. Use [`Error::outcome`] to decide whether it is safe to make the call again.
@@ -63,13 +61,6 @@ impl Error {
             Error::Answered(error) => Some(error),
             _ => None,
         }
-    }
-
-    /// Separates the error from the data of a refusal, which is null if the node has attached none.
-    pub(crate) fn detach_data(self) -> (Error, Value) {
-        let Error::Answered(error) = self else { return (self, Value::Null) };
-        let (error, attached) = FailedAt::detach(error);
-        (Error::Answered(error), attached.data.unwrap_or_default())
     }
 
     /// Turns the outcome `NotRun` into `Unknown` if an earlier attempt may have run.

@@ -55,8 +55,6 @@ mod worker;
 pub mod workflow;
 
 pub use builder::Builder;
-#[doc(hidden)]
-pub use builder::TAKES_REFUSAL_DATA;
 pub use call::{Client, Reply};
 pub use error::Error;
 pub use stream::Items;

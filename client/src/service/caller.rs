@@ -48,10 +48,7 @@ impl Service {
         let request =
             to_object(request).map_err(|why| Error::Unsendable(format!("the request does not encode: {why}")))?;
         let envelope = self.client.by_name(&self.name, E::NAME, &request);
-        let reply = self.client.run_with_data(&envelope, false).await.map_err(|error| {
-            let (error, data) = error.detach_data();
-            CallError { error, data }
-        })?;
+        let reply = self.client.run(&envelope, false).await?;
         Ok(from_object(&decode_json(reply)?).map_err(|why| Error::Unreadable(why.to_string()))?)
     }
 }
@@ -65,7 +62,8 @@ impl CallError {
 
 impl From<Error> for CallError {
     fn from(error: Error) -> CallError {
-        CallError { error, data: Value::Null }
+        let data = error.answer().and_then(|answer| answer.data.as_deref().cloned()).unwrap_or_default();
+        CallError { error, data }
     }
 }
 

@@ -169,7 +169,7 @@ impl Outgoing {
         }
         let response = match reply {
             Ok(response) => response,
-            Err(error) if is_catalogue => HttpResponse::json(error.code, super::error_json(error).to_string()),
+            Err(error) if is_catalogue => HttpResponse::json(error.code, serde_json::json!(error).to_string()),
             Err(error) => return Err(internal(error.detail)),
         };
         let built = hyper::Response::builder().status(response.status);

@@ -19,7 +19,6 @@ mod wasi;
 pub mod worker;
 
 use wasmtime::{Config, Engine, Result};
-use wire::failed_at::FailedAt;
 
 /// The native stack that a guest may use. QuickJS reaches its own limit first, and then throws a `RangeError`.
 const GUEST_STACK_BYTES: usize = 6 << 20;
@@ -32,12 +31,4 @@ fn engine() -> Result<Engine> {
     config.epoch_interruption(true).max_wasm_stack(GUEST_STACK_BYTES).async_stack_size(STACK_BYTES);
     config.native_unwind_info(false).generate_address_map(false);
     Engine::new(&config)
-}
-
-/// Returns the error of a host call as the guest sees it, with `failed_at` and `data` as fields.
-fn error_json(error: wire::Error) -> serde_json::Value {
-    let (error, failed_at) = FailedAt::detach(error);
-    let mut json = serde_json::json!(error);
-    failed_at.add_to(&mut json);
-    json
 }

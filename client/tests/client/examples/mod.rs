@@ -20,8 +20,9 @@ impl Recorder {
 
     /// Records the request and returns an error, which ends the example because there is no node to reply.
     fn keep<R: Request, T>(&self, request: &R) -> Result<T, ()> {
-        let sent = serde_json::to_value(request).expect("a request always serializes to JSON");
-        self.0.lock().expect("not poisoned").push((R::SERVICE, wire::Endpoint::of::<R>().public_name(), sent));
+        let body = wire::endpoint::encode(request).expect("a request can be encoded");
+        let sent = wire::Endpoint::of::<R>().request_without_defaults(&body).expect("a request can be decoded");
+        self.0.lock().expect("not poisoned").push((R::SERVICE, R::ENDPOINT, sent));
         Err(())
     }
 }

@@ -229,7 +229,7 @@ impl Requests {
                     json!({ "ticket": ticket, "status": status, "headers": headers, "url": url, "hasMore": has_more });
                 (head.to_string(), reply.response.body.0)
             }
-            Err(error) => (json!({ "ticket": ticket, "error": crate::child::error_json(error) }).to_string(), vec![]),
+            Err(error) => (json!({ "ticket": ticket, "error": error }).to_string(), vec![]),
         }))
     }
 }
