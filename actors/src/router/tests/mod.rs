@@ -12,6 +12,7 @@ mod immutable;
 mod kinds;
 mod live;
 mod messaging;
+mod migration;
 mod minority;
 mod outcome;
 mod parked;

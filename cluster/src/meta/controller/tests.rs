@@ -101,7 +101,7 @@ fn the_migration_begins_once_when_the_last_node_supports_format_8() {
     meta.nodes[1].formats = Formats::only(Format::V6);
     raise_active_format(&mut meta);
     assert_eq!((meta.active, &meta.migration), (Format::V6, &None));
-    assert!(meta.upgrade_pending().unwrap().detail.contains("waits for node 2"));
+    assert!(meta.upgrade_pending().unwrap().detail.contains(&format!("waits for {}", NodeId(2))));
     register(&mut meta, row(2, 2)).unwrap();
     raise_active_format(&mut meta);
     assert_eq!(meta.migration.as_ref().map(|migration| migration.from), Some(Format::V6));

@@ -4,6 +4,7 @@ use super::api::Finding;
 use actors::call::{Call, Dispatch};
 use actors::system::losses::{Loss, LossesRequest, LossesResponse};
 use std::time::Duration;
+use wire::error::reasons;
 
 /// How long `commons doctor` waits for the list of losses.
 const TIMEOUT: Duration = Duration::from_secs(3);
