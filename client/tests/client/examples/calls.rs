@@ -3,20 +3,20 @@
 
 use super::*;
 
-example!(actor_deploy_1, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"edition":0,"release":""}"#, |client| {
+example!(actor_deploy_1, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","scopes":["none"]}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(actor_deploy_2, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":20,"memory":0,"edition":0,"release":""}"#, |client| {
+example!(actor_deploy_2, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","scopes":["none"],"timeout":20}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
         .scopes(vec!["none".into()])
         .timeout(20)).await?;
 });
 
-example!(actor_deploy_3, "actor", "Deploy", r#"{"source":"","runtime":"worker","class":"Mailer","open":[],"env_vars":{},"scopes":[],"timeout":0,"memory":0,"edition":0,"release":""}"#, |client| {
+example!(actor_deploy_3, "actor", "Deploy", r#"{"runtime":"worker","class":"Mailer"}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .runtime("worker".into())
         .class("Mailer".into())).await?;
@@ -38,7 +38,7 @@ example!(actor_send_1, "actor", "Send", r#"{"class":"Counter","key":"visits","me
         .args(wire::Json(serde_json::json!({"n":1})))).await?;
 });
 
-example!(actor_watch_1, "actor", "Watch", r#"{"class":"Counter","key":"visits","after":0,"presence":false,"data":null}"#, |client| {
+example!(actor_watch_1, "actor", "Watch", r#"{"class":"Counter","key":"visits","after":0}"#, |client| {
     let mut items = client.stream(actor::WatchRequest::default()
         .class("Counter".into())
         .key("visits".into())
@@ -48,14 +48,14 @@ example!(actor_watch_1, "actor", "Watch", r#"{"class":"Counter","key":"visits","
     }
 });
 
-example!(actor_signal_1, "actor", "Signal", r#"{"class":"Counter","key":"visits","connection":"","name":"typing","data":null}"#, |client| {
+example!(actor_signal_1, "actor", "Signal", r#"{"class":"Counter","key":"visits","name":"typing"}"#, |client| {
     let reply = client.call(actor::SignalRequest::default()
         .class("Counter".into())
         .key("visits".into())
         .name("typing".into())).await?;
 });
 
-example!(actor_list_1, "actor", "List", r#"{"class":"Counter","dead_letters":false,"limit":0,"cursor":""}"#, |client| {
+example!(actor_list_1, "actor", "List", r#"{"class":"Counter"}"#, |client| {
     let reply = client.call(actor::ListRequest::default()
         .class("Counter".into())).await?;
 });
@@ -66,7 +66,7 @@ example!(actor_inspect_1, "actor", "Inspect", r#"{"class":"Counter","key":"visit
         .key("visits".into())).await?;
 });
 
-example!(actor_rows_1, "actor", "Rows", r#"{"class":"Counter","key":"visits","prefix":"","after":"","exact":false,"reverse":false,"limit":0}"#, |client| {
+example!(actor_rows_1, "actor", "Rows", r#"{"class":"Counter","key":"visits"}"#, |client| {
     let reply = client.call(actor::RowsRequest::default()
         .class("Counter".into())
         .key("visits".into())).await?;
@@ -79,25 +79,25 @@ example!(actor_delete_1, "actor", "Delete", r#"{"class":"Counter","key":"visits"
         .force(true)).await?;
 });
 
-example!(actor_deadletters_1, "actor", "DeadLetters", r#"{"class":"Counter","key":"visits","limit":0,"cursor":""}"#, |client| {
+example!(actor_deadletters_1, "actor", "DeadLetters", r#"{"class":"Counter","key":"visits"}"#, |client| {
     let reply = client.call(actor::DeadLettersRequest::default()
         .class("Counter".into())
         .key("visits".into())).await?;
 });
 
-example!(actor_replaydeadletters_1, "actor", "ReplayDeadLetters", r#"{"class":"Counter","key":"visits","id":0}"#, |client| {
+example!(actor_replaydeadletters_1, "actor", "ReplayDeadLetters", r#"{"class":"Counter","key":"visits"}"#, |client| {
     let reply = client.call(actor::ReplayDeadLettersRequest::default()
         .class("Counter".into())
         .key("visits".into())).await?;
 });
 
-example!(actor_deletedeadletters_1, "actor", "DeleteDeadLetters", r#"{"class":"Counter","key":"visits","id":0}"#, |client| {
+example!(actor_deletedeadletters_1, "actor", "DeleteDeadLetters", r#"{"class":"Counter","key":"visits"}"#, |client| {
     let reply = client.call(actor::DeleteDeadLettersRequest::default()
         .class("Counter".into())
         .key("visits".into())).await?;
 });
 
-example!(actor_classes_1, "actor", "Classes", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(actor_classes_1, "actor", "Classes", r#"{}"#, |client| {
     let reply = client.call(actor::ClassesRequest::default()).await?;
 });
 
@@ -106,7 +106,7 @@ example!(actor_describe_1, "actor", "Describe", r#"{"class":"Counter"}"#, |clien
         .class("Counter".into())).await?;
 });
 
-example!(actor_rollback_1, "actor", "Rollback", r#"{"class":"Counter","version":0}"#, |client| {
+example!(actor_rollback_1, "actor", "Rollback", r#"{"class":"Counter"}"#, |client| {
     let reply = client.call(actor::RollbackRequest::default()
         .class("Counter".into())).await?;
 });
@@ -116,12 +116,12 @@ example!(actor_deleteclass_1, "actor", "DeleteClass", r#"{"class":"Counter"}"#, 
         .class("Counter".into())).await?;
 });
 
-example!(actor_logs_1, "actor", "Logs", r#"{"class":"Counter","logs_type":""}"#, |client| {
+example!(actor_logs_1, "actor", "Logs", r#"{"class":"Counter"}"#, |client| {
     let reply = client.call(actor::LogsRequest::default()
         .class("Counter".into())).await?;
 });
 
-example!(actor_tail_1, "actor", "Tail", r#"{"class":"Counter","after":0}"#, |client| {
+example!(actor_tail_1, "actor", "Tail", r#"{"class":"Counter"}"#, |client| {
     let mut items = client.stream(actor::TailRequest::default()
         .class("Counter".into())).await?;
     while let Some(item) = items.next().await {
@@ -129,12 +129,12 @@ example!(actor_tail_1, "actor", "Tail", r#"{"class":"Counter","after":0}"#, |cli
     }
 });
 
-example!(actor_take_1, "actor", "Take", r#"{"class":"Mailer","limit":0,"wait":0,"state_version":0}"#, |client| {
+example!(actor_take_1, "actor", "Take", r#"{"class":"Mailer"}"#, |client| {
     let reply = client.call(actor::TakeRequest::default()
         .class("Mailer".into())).await?;
 });
 
-example!(actor_commit_1, "actor", "Commit", r#"{"class":"Mailer","key":"ann","revision":"4f1c","state":{"sent":1},"state_version":0,"outcomes":[],"crash":""}"#, |client| {
+example!(actor_commit_1, "actor", "Commit", r#"{"class":"Mailer","key":"ann","revision":"4f1c","state":{"sent":1}}"#, |client| {
     let reply = client.call(actor::CommitRequest::default()
         .class("Mailer".into())
         .key("ann".into())
@@ -147,12 +147,12 @@ example!(address_lookuppostcode_1, "address", "LookupPostcode", r#"{"postcode":"
         .postcode("SW1A 2AA".into())).await?;
 });
 
-example!(ai_chat_1, "ai", "Chat", r#"{"prompt":"What is the capital of France?","model":"","role":"","context":[],"messages":[],"max_tokens":0,"temperature":null,"json":false,"system":"","images":[],"tools":[],"tool_choice":"","response_format":{}}"#, |client| {
+example!(ai_chat_1, "ai", "Chat", r#"{"prompt":"What is the capital of France?"}"#, |client| {
     let reply = client.call(ai::ChatRequest::default()
         .prompt("What is the capital of France?".into())).await?;
 });
 
-example!(ai_stream_1, "ai", "Stream", r#"{"prompt":"What is the capital of France?","model":"","messages":[],"max_tokens":3,"temperature":null,"json":false,"system":"","images":[],"tools":[],"tool_choice":"","response_format":{}}"#, |client| {
+example!(ai_stream_1, "ai", "Stream", r#"{"prompt":"What is the capital of France?","max_tokens":3}"#, |client| {
     let mut items = client.stream(ai::StreamRequest::default()
         .prompt("What is the capital of France?".into())
         .max_tokens(3)).await?;
@@ -166,12 +166,12 @@ example!(ai_complete_1, "ai", "Complete", r#"{"text":"What is the capital of Fra
         .text("What is the capital of France?".into())).await?;
 });
 
-example!(ai_edit_1, "ai", "Edit", r#"{"text":"The wether is nice.","instruction":""}"#, |client| {
+example!(ai_edit_1, "ai", "Edit", r#"{"text":"The wether is nice."}"#, |client| {
     let reply = client.call(ai::EditRequest::default()
         .text("The wether is nice.".into())).await?;
 });
 
-example!(ai_embed_1, "ai", "Embed", r#"{"texts":["The weather is lovely today."],"model":""}"#, |client| {
+example!(ai_embed_1, "ai", "Embed", r#"{"texts":["The weather is lovely today."]}"#, |client| {
     let reply = client.call(ai::EmbedRequest::default()
         .texts(vec!["The weather is lovely today.".into()])).await?;
 });
@@ -181,19 +181,19 @@ example!(ai_moderate_1, "ai", "Moderate", r#"{"text":"I will hurt you."}"#, |cli
         .text("I will hurt you.".into())).await?;
 });
 
-example!(ai_generate_1, "ai", "Generate", r#"{"text":"A lighthouse at dawn","limit":0,"size":""}"#, |client| {
+example!(ai_generate_1, "ai", "Generate", r#"{"text":"A lighthouse at dawn"}"#, |client| {
     let reply = client.call(ai::GenerateRequest::default()
         .text("A lighthouse at dawn".into())).await?;
 });
 
-example!(analytics_track_1, "analytics", "Track", r#"{"name":"click","value":0,"timestamp":"1970-01-01T00:00:00Z","properties":{},"id":""}"#, |client| {
+example!(analytics_track_1, "analytics", "Track", r#"{"name":"click"}"#, |client| {
     let reply = client.call(analytics::TrackRequest {
         name: "click".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(analytics_track_2, "analytics", "Track", r#"{"name":"click","value":2,"timestamp":"1970-01-01T00:00:00Z","properties":{"browser":"firefox"},"id":"ada"}"#, |client| {
+example!(analytics_track_2, "analytics", "Track", r#"{"name":"click","value":2,"properties":{"browser":"firefox"},"id":"ada"}"#, |client| {
     let reply = client.call(analytics::TrackRequest {
         name: "click".into(),
         value: 2,
@@ -215,11 +215,11 @@ example!(analytics_delete_1, "analytics", "Delete", r#"{"name":"click"}"#, |clie
     }).await?;
 });
 
-example!(analytics_list_1, "analytics", "List", r#"{"prefix":"","limit":0,"cursor":""}"#, |client| {
+example!(analytics_list_1, "analytics", "List", r#"{}"#, |client| {
     let reply = client.call(analytics::ListRequest::default()).await?;
 });
 
-example!(analytics_query_1, "analytics", "Query", r#"{"name":"click","from":"1970-01-01T00:00:00Z","to":"1970-01-01T00:00:00Z","step":"hour","limit":0,"cursor":""}"#, |client| {
+example!(analytics_query_1, "analytics", "Query", r#"{"name":"click","step":"hour"}"#, |client| {
     let reply = client.call(analytics::QueryRequest {
         name: "click".into(),
         step: analytics::Step::Hour,
@@ -250,14 +250,14 @@ example!(answer_question_2, "answer", "Question", r#"{"query":"5 miles in km"}"#
         .query("5 miles in km".into())).await?;
 });
 
-example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[],"edition":0,"release":"","limit":[]}"#, |client| {
+example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main"}"#, |client| {
     let reply = client.call(app::RunRequest::default()
         .name("blog".into())
         .repo("github.com/example/blog".into())
         .branch("main".into())).await?;
 });
 
-example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[],"edition":0,"release":"","limit":null}"#, |client| {
+example!(app_update_1, "app", "Update", r#"{"name":"blog"}"#, |client| {
     let reply = client.call(app::UpdateRequest::default()
         .name("blog".into())).await?;
 });
@@ -272,7 +272,7 @@ example!(app_status_1, "app", "Status", r#"{"name":"blog"}"#, |client| {
         .name("blog".into())).await?;
 });
 
-example!(app_list_1, "app", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(app_list_1, "app", "List", r#"{}"#, |client| {
     let reply = client.call(app::ListRequest::default()).await?;
 });
 
@@ -301,7 +301,7 @@ example!(app_logs_1, "app", "Logs", r#"{"name":"blog","logs_type":"build"}"#, |c
         .logs_type("build".into())).await?;
 });
 
-example!(app_upload_1, "app", "Upload", r#"{"name":"blog","upload":"build-7","at":0,"content":"H4sIAA=="}"#, |client| {
+example!(app_upload_1, "app", "Upload", r#"{"name":"blog","upload":"build-7","content":"H4sIAA=="}"#, |client| {
     let reply = client.call(app::UploadRequest::default()
         .name("blog".into())
         .upload("build-7".into())
@@ -336,7 +336,7 @@ example!(app_removedomain_1, "app", "RemoveDomain", r#"{"name":"blog","domain":"
         .domain("example.com".into())).await?;
 });
 
-example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"lovelace","format":"svg","upload":false,"size":0,"style":"initials","background":"#264653"}"##, |client| {
+example!(avatar_generate_1, "avatar", "Generate", r##"{"username":"lovelace","format":"svg","style":"initials","background":"#264653"}"##, |client| {
     let reply = client.call(avatar::GenerateRequest {
         username: "lovelace".into(),
         format: "svg".into(),
@@ -346,7 +346,7 @@ example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"l
     }).await?;
 });
 
-example!(bitcoin_lookup_1, "bitcoin", "Lookup", r#"{"address":"1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK","limit":0,"offset":0}"#, |client| {
+example!(bitcoin_lookup_1, "bitcoin", "Lookup", r#"{"address":"1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK"}"#, |client| {
     let reply = client.call(bitcoin::LookupRequest::default()
         .address("1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK".into())).await?;
 });
@@ -370,7 +370,7 @@ example!(cache_get_1, "cache", "Get", r#"{"key":"name"}"#, |client| {
     let reply = client.call(cache::GetRequest { key: "name".into() }).await?;
 });
 
-example!(cache_set_1, "cache", "Set", r#"{"key":"name","value":"Ada","ttl":3600,"if_version":0,"if_absent":false}"#, |client| {
+example!(cache_set_1, "cache", "Set", r#"{"key":"name","value":"Ada","ttl":3600}"#, |client| {
     let reply = client.call(cache::SetRequest {
         key: "name".into(),
         value: "Ada".into(),
@@ -379,7 +379,7 @@ example!(cache_set_1, "cache", "Set", r#"{"key":"name","value":"Ada","ttl":3600,
     }).await?;
 });
 
-example!(cache_set_2, "cache", "Set", r#"{"key":"name","value":"Ada L.","ttl":0,"if_version":1,"if_absent":false}"#, |client| {
+example!(cache_set_2, "cache", "Set", r#"{"key":"name","value":"Ada L.","if_version":1}"#, |client| {
     let reply = client.call(cache::SetRequest {
         key: "name".into(),
         value: "Ada L.".into(),
@@ -388,25 +388,25 @@ example!(cache_set_2, "cache", "Set", r#"{"key":"name","value":"Ada L.","ttl":0,
     }).await?;
 });
 
-example!(cache_delete_1, "cache", "Delete", r#"{"key":"name"}"#, |client| {
-    let reply = client.call(cache::DeleteRequest { key: "name".into() }).await?;
-});
-
-example!(cache_delete_2, "cache", "Delete", r#"{"key":"counter","if_version":2}"#, |client| {
-    let reply = client.call(cache::DeleteV2Request::default()
+example!(cache_delete_1, "cache", "Delete", r#"{"key":"counter","if_version":2}"#, |client| {
+    let reply = client.call(cache::DeleteRequest::default()
         .key("counter".into())
         .if_version(2)).await?;
 });
 
+example!(cache_delete_2, "cache", "Delete", r#"{"key":"name"}"#, |client| {
+    let reply = client.call(cache::DeleteRequest::default()
+        .key("name".into())).await?;
+});
+
 example!(cache_increment_1, "cache", "Increment", r#"{"key":"counter","value":2}"#, |client| {
-    let reply = client.call(cache::IncrementRequest {
-        key: "counter".into(),
-        value: 2,
-    }).await?;
+    let reply = client.call(cache::IncrementRequest::default()
+        .key("counter".into())
+        .value(2)).await?;
 });
 
 example!(cache_increment_2, "cache", "Increment", r#"{"key":"counter","value":1,"ttl":60}"#, |client| {
-    let reply = client.call(cache::IncrementV2Request::default()
+    let reply = client.call(cache::IncrementRequest::default()
         .key("counter".into())
         .value(1)
         .ttl(60)).await?;
@@ -419,7 +419,7 @@ example!(cache_decrement_1, "cache", "Decrement", r#"{"key":"counter","value":2}
     }).await?;
 });
 
-example!(cache_listkeys_1, "cache", "ListKeys", r#"{"prefix":"","limit":0,"cursor":""}"#, |client| {
+example!(cache_listkeys_1, "cache", "ListKeys", r#"{}"#, |client| {
     let reply = client.call(cache::ListKeysRequest::default()).await?;
 });
 
@@ -440,7 +440,7 @@ example!(cache_getmany_1, "cache", "GetMany", r#"{"keys":["a","b"]}"#, |client| 
     }).await?;
 });
 
-example!(cache_setmany_1, "cache", "SetMany", r#"{"entries":[{"key":"a","value":"1","ttl":0,"if_version":0,"if_absent":false},{"key":"counter","value":"1","ttl":0,"if_version":0,"if_absent":true}]}"#, |client| {
+example!(cache_setmany_1, "cache", "SetMany", r#"{"entries":[{"key":"a","value":"1"},{"key":"counter","value":"1","if_absent":true}]}"#, |client| {
     let reply = client.call(cache::SetManyRequest {
         entries: vec![
             cache::SetRequest {
@@ -458,15 +458,15 @@ example!(cache_setmany_1, "cache", "SetMany", r#"{"entries":[{"key":"a","value":
     }).await?;
 });
 
-example!(carbon_offset_1, "carbon", "Offset", r#"{"number":0}"#, |client| {
+example!(carbon_offset_1, "carbon", "Offset", r#"{}"#, |client| {
     let reply = client.call(carbon::OffsetRequest::default()).await?;
 });
 
-example!(carbon_purchases_1, "carbon", "Purchases", r#"{"limit":0,"before":0}"#, |client| {
+example!(carbon_purchases_1, "carbon", "Purchases", r#"{}"#, |client| {
     let reply = client.call(carbon::PurchasesRequest::default()).await?;
 });
 
-example!(chat_create_1, "chat", "Create", r#"{"name":"general","description":"The general group","user_ids":[],"private":false}"#, |client| {
+example!(chat_create_1, "chat", "Create", r#"{"name":"general","description":"The general group"}"#, |client| {
     let reply = client.call(chat::CreateRequest {
         name: "general".into(),
         description: "The general group".into(),
@@ -474,7 +474,7 @@ example!(chat_create_1, "chat", "Create", r#"{"name":"general","description":"Th
     }).await?;
 });
 
-example!(chat_history_1, "chat", "History", r#"{"group_id":"12056e59-5d56-40f6-aef0-90f0cd25a209","limit":0,"before":"","after":""}"#, |client| {
+example!(chat_history_1, "chat", "History", r#"{"group_id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
     let reply = client.call(chat::HistoryRequest {
         group_id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         ..Default::default()
@@ -491,7 +491,7 @@ example!(chat_send_1, "chat", "Send", r#"{"client":"web","group_id":"12056e59-5d
     }).await?;
 });
 
-example!(chat_list_1, "chat", "List", r#"{"user_id":"user-1","limit":0,"cursor":""}"#, |client| {
+example!(chat_list_1, "chat", "List", r#"{"user_id":"user-1"}"#, |client| {
     let reply = client.call(chat::ListRequest {
         user_id: "user-1".into(),
         ..Default::default()
@@ -536,7 +536,7 @@ example!(chat_kick_1, "chat", "Kick", r#"{"group_id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(chat_update_1, "chat", "Update", r#"{"group_id":"12056e59-5d56-40f6-aef0-90f0cd25a209","name":"random","description":null,"private":null}"#, |client| {
+example!(chat_update_1, "chat", "Update", r#"{"group_id":"12056e59-5d56-40f6-aef0-90f0cd25a209","name":"random"}"#, |client| {
     let reply = client.call(chat::UpdateRequest {
         group_id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         name: Some("random".into()),
@@ -551,7 +551,7 @@ example!(chat_deletemessage_1, "chat", "DeleteMessage", r#"{"group_id":"12056e59
     }).await?;
 });
 
-example!(comments_create_1, "comments", "Create", r#"{"subject":"","text":"Nice","topic":"/blog/hello","parent":"","author":"","metadata":{},"status":"visible"}"#, |client| {
+example!(comments_create_1, "comments", "Create", r#"{"text":"Nice","topic":"/blog/hello"}"#, |client| {
     let reply = client.call(comments::CreateRequest {
         text: "Nice".into(),
         topic: "/blog/hello".into(),
@@ -565,7 +565,7 @@ example!(comments_read_1, "comments", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-
     }).await?;
 });
 
-example!(comments_update_1, "comments", "Update", r#"{"comment":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","subject":"","text":"Very nice","topic":"","parent":"","author":"","metadata":{},"status":"visible","score":0,"version":0},"version":1}"#, |client| {
+example!(comments_update_1, "comments", "Update", r#"{"comment":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","text":"Very nice"},"version":1}"#, |client| {
     let reply = client.call(comments::UpdateRequest {
         comment: comments::Comment {
             id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
@@ -585,7 +585,7 @@ example!(comments_delete_1, "comments", "Delete", r#"{"id":"12056e59-5d56-40f6-a
     }).await?;
 });
 
-example!(comments_list_1, "comments", "List", r#"{"topic":"/blog/hello","parent":"","status":"visible","order":"newest","limit":0,"cursor":""}"#, |client| {
+example!(comments_list_1, "comments", "List", r#"{"topic":"/blog/hello","order":"newest"}"#, |client| {
     let reply = client.call(comments::ListRequest {
         topic: "/blog/hello".into(),
         order: comments::Order::Newest,
@@ -593,7 +593,7 @@ example!(comments_list_1, "comments", "List", r#"{"topic":"/blog/hello","parent"
     }).await?;
 });
 
-example!(comments_events_1, "comments", "Events", r#"{"id":"","after":"1"}"#, |client| {
+example!(comments_events_1, "comments", "Events", r#"{"after":"1"}"#, |client| {
     let mut items = client.stream(comments::EventsRequest {
         after: "1".into(),
         ..Default::default()
@@ -611,7 +611,7 @@ example!(comments_vote_1, "comments", "Vote", r#"{"id":"12056e59-5d56-40f6-aef0-
     }).await?;
 });
 
-example!(comments_moderate_1, "comments", "Moderate", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","status":"hidden","version":0}"#, |client| {
+example!(comments_moderate_1, "comments", "Moderate", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","status":"hidden"}"#, |client| {
     let reply = client.call(comments::ModerateRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         status: comments::Status::Hidden,
@@ -625,7 +625,7 @@ example!(comments_count_1, "comments", "Count", r#"{"topic":"/blog/hello"}"#, |c
     }).await?;
 });
 
-example!(contact_create_1, "contact", "Create", r#"{"name":"Joe Bloggs","phones":[{"label":"home","number":"010-12345678"}],"emails":[],"links":[],"birthday":"","addresses":[],"social_medias":[],"note":"","tags":[]}"#, |client| {
+example!(contact_create_1, "contact", "Create", r#"{"name":"Joe Bloggs","phones":[{"label":"home","number":"010-12345678"}]}"#, |client| {
     let reply = client.call(contact::CreateRequest {
         name: "Joe Bloggs".into(),
         phones: vec![
@@ -644,7 +644,7 @@ example!(contact_read_1, "contact", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(contact_update_1, "contact", "Update", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","name":"","phones":[],"emails":[],"links":[],"birthday":"1995-01-03","addresses":[],"social_medias":[],"note":"","tags":[],"fields":["birthday"],"version":0}"#, |client| {
+example!(contact_update_1, "contact", "Update", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","birthday":"1995-01-03","fields":["birthday"]}"#, |client| {
     let reply = client.call(contact::UpdateRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         birthday: "1995-01-03".into(),
@@ -659,11 +659,11 @@ example!(contact_delete_1, "contact", "Delete", r#"{"id":"12056e59-5d56-40f6-aef
     }).await?;
 });
 
-example!(contact_list_1, "contact", "List", r#"{"offset":0,"limit":0,"cursor":"","tag":""}"#, |client| {
+example!(contact_list_1, "contact", "List", r#"{}"#, |client| {
     let reply = client.call(contact::ListRequest::default()).await?;
 });
 
-example!(contact_search_1, "contact", "Search", r#"{"query":"blo","limit":0,"cursor":""}"#, |client| {
+example!(contact_search_1, "contact", "Search", r#"{"query":"blo"}"#, |client| {
     let reply = client.call(contact::SearchRequest {
         query: "blo".into(),
         ..Default::default()
@@ -674,19 +674,18 @@ example!(contact_birthdays_1, "contact", "Birthdays", r#"{"days":7}"#, |client| 
     let reply = client.call(contact::BirthdaysRequest { days: 7 }).await?;
 });
 
-example!(contact_export_1, "contact", "Export", r#"{"format":"vcard","cursor":""}"#, |client| {
+example!(contact_export_1, "contact", "Export", r#"{}"#, |client| {
     let reply = client.call(contact::ExportRequest::default()).await?;
 });
 
 example!(contact_import_1, "contact", "Import", r#"{"format":"csv","content":"name,emails\nAnn,work: ann@example.com"}"#, |client| {
-    let reply = client.call(contact::ImportRequest {
-        format: contact::Format::Csv,
-        content: "name,emails\nAnn,work: ann@example.com".into(),
-    }).await?;
+    let reply = client.call(contact::ImportRequest::default()
+        .format(Some(contact::Format::Csv))
+        .content("name,emails\nAnn,work: ann@example.com".into())).await?;
 });
 
-example!(contact_import_2, "contact", "Import", r#"{"format":null,"content":"First Name;Last Name;City\nBen;Okafor;Leeds\n;;York","date_order":"detect","all_or_nothing":false}"#, |client| {
-    let reply = client.call(contact::ImportV2Request::default()
+example!(contact_import_2, "contact", "Import", r#"{"content":"First Name;Last Name;City\nBen;Okafor;Leeds\n;;York"}"#, |client| {
+    let reply = client.call(contact::ImportRequest::default()
         .content("First Name;Last Name;City\nBen;Okafor;Leeds\n;;York".into())).await?;
 });
 
@@ -704,7 +703,7 @@ example!(cron_delete_1, "cron", "Delete", r#"{"id":"report"}"#, |client| {
     let reply = client.call(cron::DeleteRequest { id: "report".into() }).await?;
 });
 
-example!(cron_jobs_1, "cron", "Jobs", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(cron_jobs_1, "cron", "Jobs", r#"{}"#, |client| {
     let reply = client.call(cron::JobsRequest::default()).await?;
 });
 
@@ -724,7 +723,7 @@ example!(cron_resume_1, "cron", "Resume", r#"{"id":"report"}"#, |client| {
     let reply = client.call(cron::ResumeRequest { id: "report".into() }).await?;
 });
 
-example!(cron_create_1, "cron", "Create", r#"{"id":"reminder","name":"Renewal reminder","description":"","interval":"","at":"2040-01-01T00:00:00Z","callback":"https://example.com/remind","method":"","headers":{"Authorization":"Bearer my-token"},"body":"{\"user\":\"u1\"}"}"#, |client| {
+example!(cron_create_1, "cron", "Create", r#"{"id":"reminder","name":"Renewal reminder","at":"2040-01-01T00:00:00Z","callback":"https://example.com/remind","headers":{"Authorization":"Bearer my-token"},"body":"{\"user\":\"u1\"}"}"#, |client| {
     let reply = client.call(cron::CreateRequest::default()
         .id("reminder".into())
         .name("Renewal reminder".into())
@@ -774,7 +773,7 @@ example!(currency_rates_1, "currency", "Rates", r#"{"code":"EUR"}"#, |client| {
         .code("EUR".into())).await?;
 });
 
-example!(currency_convert_1, "currency", "Convert", r#"{"from":"USD","to":"GBP","amount":10.0,"amount_text":"","date":""}"#, |client| {
+example!(currency_convert_1, "currency", "Convert", r#"{"from":"USD","to":"GBP","amount":10.0}"#, |client| {
     let reply = client.call(currency::ConvertRequest::default()
         .from("USD".into())
         .to("GBP".into())
@@ -787,76 +786,68 @@ example!(currency_history_1, "currency", "History", r#"{"code":"EUR","date":"202
         .date("2026-03-15".into())).await?;
 });
 
-example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","name":"Jane","age":42},"id":""}"#, |client| {
-    let reply = client.call(db::CreateRequest {
-        table: "users".into(),
-        record: [
+example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","name":"Jane","age":42}}"#, |client| {
+    let reply = client.call(db::CreateRequest::default()
+        .table("users".into())
+        .record([
             ("id".into(), wire::Json(serde_json::json!("1"))),
             ("name".into(), wire::Json(serde_json::json!("Jane"))),
             ("age".into(), wire::Json(serde_json::json!(42))),
-        ].into(),
-        ..Default::default()
-    }).await?;
+        ].into())).await?;
 });
 
 example!(db_create_2, "db", "Create", r#"{"table":"blog/tags","record":{"name":"jam"},"id":"1","returning":true}"#, |client| {
-    let reply = client.call(db::CreateV2Request::default()
+    let reply = client.call(db::CreateRequest::default()
         .table("blog/tags".into())
         .record([("name".into(), wire::Json(serde_json::json!("jam")))].into())
         .id("1".into())
         .returning(true)).await?;
 });
 
-example!(db_read_1, "db", "Read", r#"{"table":"users","id":"","query":"age >= 18","offset":0,"limit":0,"orderBy":"name","order":"","cursor":"","fields":[]}"#, |client| {
-    let reply = client.call(db::ReadRequest {
-        table: "users".into(),
-        query: "age >= 18".into(),
-        order_by: "name".into(),
-        ..Default::default()
-    }).await?;
+example!(db_read_1, "db", "Read", r#"{"table":"users","query":"age >= 18","orderBy":"name"}"#, |client| {
+    let reply = client.call(db::ReadRequest::default()
+        .table("users".into())
+        .query("age >= 18".into())
+        .order_by("name".into())).await?;
 });
 
-example!(db_read_2, "db", "Read", r#"{"table":"users","id":"","query":"name == $name","offset":0,"limit":0,"orderBy":"","order":"","cursor":"","fields":[],"params":{"name":"Ann"},"expand":[]}"#, |client| {
-    let reply = client.call(db::ReadV2Request::default()
+example!(db_read_2, "db", "Read", r#"{"table":"users","query":"name == $name","params":{"name":"Ann"}}"#, |client| {
+    let reply = client.call(db::ReadRequest::default()
         .table("users".into())
         .query("name == $name".into())
         .params([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
 });
 
-example!(db_read_3, "db", "Read", r#"{"table":"users","id":"","query":"age > 18","offset":0,"limit":0,"orderBy":"age desc nulls last","order":"","cursor":"","fields":[],"params":{},"expand":[]}"#, |client| {
-    let reply = client.call(db::ReadV3Request::default()
+example!(db_read_3, "db", "Read", r#"{"table":"users","query":"age > 18","orderBy":"age desc"}"#, |client| {
+    let reply = client.call(db::ReadRequest::default()
         .table("users".into())
         .query("age > 18".into())
-        .order_by("age desc nulls last".into())).await?;
+        .order_by("age desc".into())).await?;
 });
 
-example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"age":43},"unset":[],"upsert":false,"if_version":0}"#, |client| {
-    let reply = client.call(db::UpdateRequest {
-        table: "users".into(),
-        id: "1".into(),
-        record: [("age".into(), wire::Json(serde_json::json!(43)))].into(),
-        ..Default::default()
-    }).await?;
+example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"age":43}}"#, |client| {
+    let reply = client.call(db::UpdateRequest::default()
+        .table("users".into())
+        .id("1".into())
+        .record([("age".into(), wire::Json(serde_json::json!(43)))].into())).await?;
 });
 
-example!(db_update_2, "db", "Update", r#"{"table":"blog/tags","id":"1","record":{},"unset":[],"upsert":false,"if_version":0,"increment":{"uses":1},"add":{},"remove":{},"where":"uses < 10","params":{},"on":[],"returning":false}"#, |client| {
-    let reply = client.call(db::UpdateV2Request::default()
+example!(db_update_2, "db", "Update", r#"{"table":"blog/tags","id":"1","increment":{"uses":1},"where":"uses < 10"}"#, |client| {
+    let reply = client.call(db::UpdateRequest::default()
         .table("blog/tags".into())
         .id("1".into())
         .increment([("uses".into(), wire::Json(serde_json::json!(1)))].into())
         .r#where("uses < 10".into())).await?;
 });
 
-example!(db_delete_1, "db", "Delete", r#"{"table":"users","id":"2","if_version":0}"#, |client| {
-    let reply = client.call(db::DeleteRequest {
-        table: "users".into(),
-        id: "2".into(),
-        ..Default::default()
-    }).await?;
+example!(db_delete_1, "db", "Delete", r#"{"table":"users","id":"2"}"#, |client| {
+    let reply = client.call(db::DeleteRequest::default()
+        .table("users".into())
+        .id("2".into())).await?;
 });
 
-example!(db_delete_2, "db", "Delete", r#"{"table":"blog/tags","id":"1","if_version":0,"where":"uses == 0","params":{},"returning":false}"#, |client| {
-    let reply = client.call(db::DeleteV2Request::default()
+example!(db_delete_2, "db", "Delete", r#"{"table":"blog/tags","id":"1","where":"uses == 0"}"#, |client| {
+    let reply = client.call(db::DeleteRequest::default()
         .table("blog/tags".into())
         .id("1".into())
         .r#where("uses == 0".into())).await?;
@@ -866,22 +857,20 @@ example!(db_truncate_1, "db", "Truncate", r#"{"table":"users"}"#, |client| {
     let reply = client.call(db::TruncateRequest { table: "users".into() }).await?;
 });
 
-example!(db_count_1, "db", "Count", r#"{"table":"users","query":""}"#, |client| {
-    let reply = client.call(db::CountRequest {
-        table: "users".into(),
-        ..Default::default()
-    }).await?;
+example!(db_count_1, "db", "Count", r#"{"table":"users"}"#, |client| {
+    let reply = client.call(db::CountRequest::default()
+        .table("users".into())).await?;
 });
 
 example!(db_count_2, "db", "Count", r#"{"table":"users","query":"age in $ages","params":{"ages":[17,30]}}"#, |client| {
-    let reply = client.call(db::CountV2Request::default()
+    let reply = client.call(db::CountRequest::default()
         .table("users".into())
         .query("age in $ages".into())
         .params([("ages".into(), wire::Json(serde_json::json!([17,30])))].into())).await?;
 });
 
-example!(db_count_3, "db", "Count", r#"{"table":"users","query":"email == null","params":{}}"#, |client| {
-    let reply = client.call(db::CountV3Request::default()
+example!(db_count_3, "db", "Count", r#"{"table":"users","query":"email == null"}"#, |client| {
+    let reply = client.call(db::CountRequest::default()
         .table("users".into())
         .query("email == null".into())).await?;
 });
@@ -903,37 +892,32 @@ example!(db_droptable_1, "db", "DropTable", r#"{"table":"people"}"#, |client| {
     }).await?;
 });
 
-example!(db_batch_1, "db", "Batch", r#"{"table":"users","writes":[{"op":"create","id":"","record":{"id":"2","name":"Joe","age":17},"unset":[],"if_version":0},{"op":"create","id":"","record":{"id":"3","name":"Ann","age":30},"unset":[],"if_version":0}]}"#, |client| {
-    let reply = client.call(db::BatchRequest {
-        table: "users".into(),
-        writes: vec![
-            db::Write {
-                op: db::Op::Create,
-                record: [
+example!(db_batch_1, "db", "Batch", r#"{"table":"users","writes":[{"record":{"id":"2","name":"Joe","age":17}},{"record":{"id":"3","name":"Ann","age":30}}]}"#, |client| {
+    let reply = client.call(db::BatchRequest::default()
+        .table("users".into())
+        .writes(vec![
+            db::Write::default()
+                .op(db::Op::Create)
+                .record([
                     ("id".into(), wire::Json(serde_json::json!("2"))),
                     ("name".into(), wire::Json(serde_json::json!("Joe"))),
                     ("age".into(), wire::Json(serde_json::json!(17))),
-                ].into(),
-                ..Default::default()
-            },
-            db::Write {
-                op: db::Op::Create,
-                record: [
+                ].into()),
+            db::Write::default()
+                .op(db::Op::Create)
+                .record([
                     ("id".into(), wire::Json(serde_json::json!("3"))),
                     ("name".into(), wire::Json(serde_json::json!("Ann"))),
                     ("age".into(), wire::Json(serde_json::json!(30))),
-                ].into(),
-                ..Default::default()
-            },
-        ],
-    }).await?;
+                ].into()),
+        ])).await?;
 });
 
-example!(db_batch_2, "db", "Batch", r#"{"table":"blog/tags","writes":[{"op":"upsert","id":"2","record":{"name":"jam","uses":2},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{},"where":"uses < 2","params":{},"on":["name"]}],"returning":false,"keep_stamps":false}"#, |client| {
-    let reply = client.call(db::BatchV2Request::default()
+example!(db_batch_2, "db", "Batch", r#"{"table":"blog/tags","writes":[{"op":"upsert","id":"2","record":{"name":"jam","uses":2},"where":"uses < 2","on":["name"]}]}"#, |client| {
+    let reply = client.call(db::BatchRequest::default()
         .table("blog/tags".into())
         .writes(vec![
-            db::WriteV2::default()
+            db::Write::default()
                 .op(db::Op::Upsert)
                 .id("2".into())
                 .record([
@@ -945,62 +929,35 @@ example!(db_batch_2, "db", "Batch", r#"{"table":"blog/tags","writes":[{"op":"ups
         ])).await?;
 });
 
-example!(db_aggregate_1, "db", "Aggregate", r#"{"table":"users","query":"","field":"age"}"#, |client| {
-    let reply = client.call(db::AggregateRequest {
-        table: "users".into(),
-        field: "age".into(),
-        ..Default::default()
-    }).await?;
-});
-
-example!(db_aggregate_2, "db", "Aggregate", r#"{"table":"users","query":"age >= $min","field":"age","params":{"min":18}}"#, |client| {
-    let reply = client.call(db::AggregateV2Request::default()
+example!(db_aggregate_1, "db", "Aggregate", r#"{"table":"users","query":"age >= 18","field":"age"}"#, |client| {
+    let reply = client.call(db::AggregateRequest::default()
         .table("users".into())
-        .query("age >= $min".into())
-        .field("age".into())
-        .params([("min".into(), wire::Json(serde_json::json!(18)))].into())).await?;
+        .query("age >= 18".into())
+        .field("age".into())).await?;
 });
 
-example!(db_aggregate_3, "db", "Aggregate", r#"{"table":"users","query":"age > 40","field":"age","params":{},"group_by":["name"]}"#, |client| {
-    let reply = client.call(db::AggregateV3Request::default()
+example!(db_aggregate_2, "db", "Aggregate", r#"{"table":"users","query":"age > 40","field":"age","group_by":["name"]}"#, |client| {
+    let reply = client.call(db::AggregateRequest::default()
         .table("users".into())
         .query("age > 40".into())
         .field("age".into())
         .group_by(vec!["name".into()])).await?;
 });
 
-example!(db_aggregate_4, "db", "Aggregate", r#"{"table":"users","query":"age >= 18","field":"age","params":{},"group_by":[]}"#, |client| {
-    let reply = client.call(db::AggregateV4Request::default()
+example!(db_explain_1, "db", "Explain", r#"{"table":"users","query":"age == 43"}"#, |client| {
+    let reply = client.call(db::ExplainRequest::default()
         .table("users".into())
-        .query("age >= 18".into())
+        .query("age == 43".into())).await?;
+});
+
+example!(db_createindex_1, "db", "CreateIndex", r#"{"table":"users","field":"age"}"#, |client| {
+    let reply = client.call(db::CreateIndexRequest::default()
+        .table("users".into())
         .field("age".into())).await?;
 });
 
-example!(db_explain_1, "db", "Explain", r#"{"table":"users","query":"age == 43","limit":0,"orderBy":"","order":""}"#, |client| {
-    let reply = client.call(db::ExplainRequest {
-        table: "users".into(),
-        query: "age == 43".into(),
-        ..Default::default()
-    }).await?;
-});
-
-example!(db_explain_2, "db", "Explain", r#"{"table":"users","query":"age == $age","limit":0,"orderBy":"","order":"","params":{"age":43}}"#, |client| {
-    let reply = client.call(db::ExplainV2Request::default()
-        .table("users".into())
-        .query("age == $age".into())
-        .params([("age".into(), wire::Json(serde_json::json!(43)))].into())).await?;
-});
-
-example!(db_createindex_1, "db", "CreateIndex", r#"{"table":"users","field":"age","unique":false}"#, |client| {
-    let reply = client.call(db::CreateIndexRequest {
-        table: "users".into(),
-        field: "age".into(),
-        ..Default::default()
-    }).await?;
-});
-
-example!(db_createindex_2, "db", "CreateIndex", r#"{"table":"users","field":"","unique":false,"fields":["name","age"]}"#, |client| {
-    let reply = client.call(db::CreateIndexV2Request::default()
+example!(db_createindex_2, "db", "CreateIndex", r#"{"table":"users","fields":["name","age"]}"#, |client| {
+    let reply = client.call(db::CreateIndexRequest::default()
         .table("users".into())
         .fields(vec!["name".into(), "age".into()])).await?;
 });
@@ -1012,7 +969,7 @@ example!(db_dropindex_1, "db", "DropIndex", r#"{"table":"users","field":"age"}"#
     }).await?;
 });
 
-example!(db_configuretable_1, "db", "ConfigureTable", r#"{"table":"users","split_rows":0,"max_rows":0,"scan_rows":50000}"#, |client| {
+example!(db_configuretable_1, "db", "ConfigureTable", r#"{"table":"users","scan_rows":50000}"#, |client| {
     let reply = client.call(db::ConfigureTableRequest {
         table: "users".into(),
         scan_rows: 50000,
@@ -1027,17 +984,16 @@ example!(db_describetable_1, "db", "DescribeTable", r#"{"table":"users"}"#, |cli
 });
 
 example!(db_watch_1, "db", "Watch", r#"{"table":"users","after":4}"#, |client| {
-    let mut items = client.stream(db::WatchRequest {
-        table: "users".into(),
-        after: 4,
-    }).await?;
+    let mut items = client.stream(db::WatchRequest::default()
+        .table("users".into())
+        .after(4)).await?;
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
 });
 
-example!(db_watch_2, "db", "Watch", r#"{"table":"users","after":0,"query":"age > 40","params":{},"records":false,"existing":true,"table_id":""}"#, |client| {
-    let mut items = client.stream(db::WatchV2Request::default()
+example!(db_watch_2, "db", "Watch", r#"{"table":"users","query":"age > 40","existing":true}"#, |client| {
+    let mut items = client.stream(db::WatchRequest::default()
         .table("users".into())
         .query("age > 40".into())
         .existing(true)).await?;
@@ -1046,16 +1002,15 @@ example!(db_watch_2, "db", "Watch", r#"{"table":"users","after":0,"query":"age >
     }
 });
 
-example!(db_setrules_1, "db", "SetRules", r#"{"table":"users","read":"$user != ''","create":"","update":"id == $user","delete":""}"#, |client| {
+example!(db_setrules_1, "db", "SetRules", r#"{"table":"shop/orders","read":"buyer == $user"}"#, |client| {
     let reply = client.call(db::SetRulesRequest::default()
-        .table("users".into())
-        .read("$user != ''".into())
-        .update("id == $user".into())).await?;
+        .table("shop/orders".into())
+        .read("buyer == $user".into())).await?;
 });
 
-example!(db_readrules_1, "db", "ReadRules", r#"{"table":"users"}"#, |client| {
+example!(db_readrules_1, "db", "ReadRules", r#"{"table":"shop/orders"}"#, |client| {
     let reply = client.call(db::ReadRulesRequest::default()
-        .table("users".into())).await?;
+        .table("shop/orders".into())).await?;
 });
 
 example!(db_configuresearch_1, "db", "ConfigureSearch", r#"{"table":"users","fields":["name"]}"#, |client| {
@@ -1064,20 +1019,20 @@ example!(db_configuresearch_1, "db", "ConfigureSearch", r#"{"table":"users","fie
         .fields(vec!["name".into()])).await?;
 });
 
-example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[]}"#, |client| {
+example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*"}"#, |client| {
     let reply = client.call(db::SearchRequest::default()
         .table("users".into())
         .text("jan*".into())).await?;
 });
 
-example!(db_search_2, "db", "Search", r#"{"table":"users","text":"jane","query":"age > 40","params":{},"limit":0,"cursor":"","fields":[],"near":null}"#, |client| {
-    let reply = client.call(db::SearchV2Request::default()
+example!(db_search_2, "db", "Search", r#"{"table":"users","text":"jane","query":"age > 40"}"#, |client| {
+    let reply = client.call(db::SearchRequest::default()
         .table("users".into())
         .text("jane".into())
         .query("age > 40".into())).await?;
 });
 
-example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 40","params":{},"orderBy":"age desc","order":"","limit":20,"offset":0,"cursor":"","fields":[],"expand":[],"id":""}"#, |client| {
+example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 40","orderBy":"age desc","limit":20}"#, |client| {
     let mut items = client.stream(db::WatchPageRequest::default()
         .table("users".into())
         .query("age > 40".into())
@@ -1088,14 +1043,14 @@ example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 4
     }
 });
 
-example!(db_get_1, "db", "Get", r#"{"table":"users","id":"3","query":"age >= 18","params":{},"fields":[],"expand":[]}"#, |client| {
+example!(db_get_1, "db", "Get", r#"{"table":"users","id":"3","query":"age >= 18"}"#, |client| {
     let reply = client.call(db::GetRequest::default()
         .table("users".into())
         .id("3".into())
         .query("age >= 18".into())).await?;
 });
 
-example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}},"strict":false,"edition":0}"#, |client| {
+example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}}}"#, |client| {
     let reply = client.call(db::SetSchemaRequest::default()
         .database("shop".into())
         .tables([
@@ -1110,7 +1065,7 @@ example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"
         ].into())).await?;
 });
 
-example!(db_setschema_2, "db", "SetSchema", r#"{"database":"blog","lookups":{},"tables":{"tags":{"schema":{"properties":{"name":{"type":"string"},"uses":{"type":"integer","default":0}}},"indexes":[{"fields":["name"],"unique":true}]}},"strict":false,"edition":2027}"#, |client| {
+example!(db_setschema_2, "db", "SetSchema", r#"{"database":"blog","tables":{"tags":{"schema":{"properties":{"name":{"type":"string"},"uses":{"type":"integer","default":0}}},"indexes":[{"fields":["name"],"unique":true}]}}}"#, |client| {
     let reply = client.call(db::SetSchemaRequest::default()
         .database("blog".into())
         .tables([
@@ -1118,29 +1073,28 @@ example!(db_setschema_2, "db", "SetSchema", r#"{"database":"blog","lookups":{},"
                 "tags".into(),
                 wire::Json(serde_json::json!({"schema":{"properties":{"name":{"type":"string"},"uses":{"type":"integer","default":0}}},"indexes":[{"fields":["name"],"unique":true}]})),
             ),
-        ].into())
-        .edition(2027)).await?;
+        ].into())).await?;
 });
 
-example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"","record":{"id":"jam","left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"update","table":"stock","id":"jam","record":{},"unset":[],"if_version":0,"increment":{"left":-1},"add":{},"remove":{}},{"op":"create","table":"orders","id":"","record":{"id":"1","item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"checks":[],"migration":false}"#, |client| {
+example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"table":"stock","record":{"id":"jam","left":5}},{"op":"update","table":"stock","id":"jam","increment":{"left":-1}},{"table":"orders","record":{"id":"1","item":"jam"}}]}"#, |client| {
     let reply = client.call(db::TransactRequest::default()
         .database("shop".into())
         .writes(vec![
-            db::TableWrite::default()
+            db::Write::default()
                 .op(db::Op::Create)
                 .table("stock".into())
                 .record([
                     ("id".into(), wire::Json(serde_json::json!("jam"))),
                     ("left".into(), wire::Json(serde_json::json!(5))),
                 ].into()),
-            db::TableWrite::default()
+            db::Write::default()
                 .op(db::Op::Update)
                 .table("stock".into())
                 .id("jam".into())
                 .increment([
                     ("left".into(), wire::Json(serde_json::json!(-1))),
                 ].into()),
-            db::TableWrite::default()
+            db::Write::default()
                 .op(db::Op::Create)
                 .table("orders".into())
                 .record([
@@ -1150,11 +1104,11 @@ example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":
         ])).await?;
 });
 
-example!(db_transact_2, "db", "Transact", r#"{"database":"blog","writes":[{"op":"update","table":"tags","id":"1","record":{},"unset":[],"if_version":0,"increment":{"uses":-2},"add":{},"remove":{},"where":"uses >= 2","params":{},"on":[]}],"checks":[],"migration":false,"returning":true,"keep_stamps":false}"#, |client| {
-    let reply = client.call(db::TransactV2Request::default()
+example!(db_transact_2, "db", "Transact", r#"{"database":"blog","writes":[{"op":"update","table":"tags","id":"1","increment":{"uses":-2},"where":"uses >= 2"}],"returning":true}"#, |client| {
+    let reply = client.call(db::TransactRequest::default()
         .database("blog".into())
         .writes(vec![
-            db::TableWriteV2::default()
+            db::Write::default()
                 .op(db::Op::Update)
                 .table("tags".into())
                 .id("1".into())
@@ -1171,21 +1125,21 @@ example!(db_describedatabase_1, "db", "DescribeDatabase", r#"{"database":"shop"}
         .database("shop".into())).await?;
 });
 
-example!(db_listdatabases_1, "db", "ListDatabases", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(db_listdatabases_1, "db", "ListDatabases", r#"{}"#, |client| {
     let reply = client.call(db::ListDatabasesRequest::default()).await?;
 });
 
-example!(db_exportdatabase_1, "db", "ExportDatabase", r#"{"database":"shop","cursor":""}"#, |client| {
+example!(db_exportdatabase_1, "db", "ExportDatabase", r#"{"database":"shop"}"#, |client| {
     let reply = client.call(db::ExportDatabaseRequest::default()
         .database("shop".into())).await?;
 });
 
-example!(db_validaterecords_1, "db", "ValidateRecords", r#"{"table":"shop/orders","cursor":""}"#, |client| {
+example!(db_validaterecords_1, "db", "ValidateRecords", r#"{"table":"shop/orders"}"#, |client| {
     let reply = client.call(db::ValidateRecordsRequest::default()
         .table("shop/orders".into())).await?;
 });
 
-example!(db_tryrule_1, "db", "TryRule", r#"{"table":"shop/orders","rule":"buyer == $user","user":"ann","email":"","records":[{"buyer":"ann"},{"buyer":"bob"}],"is_new":false}"#, |client| {
+example!(db_tryrule_1, "db", "TryRule", r#"{"table":"shop/orders","rule":"buyer == $user","user":"ann","records":[{"buyer":"ann"},{"buyer":"bob"}]}"#, |client| {
     let reply = client.call(db::TryRuleRequest::default()
         .table("shop/orders".into())
         .rule("buyer == $user".into())
@@ -1196,7 +1150,7 @@ example!(db_tryrule_1, "db", "TryRule", r#"{"table":"shop/orders","rule":"buyer 
         ])).await?;
 });
 
-example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query":"item == $item","params":{"item":"jam"},"migration":false}"#, |client| {
+example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query":"item == $item","params":{"item":"jam"}}"#, |client| {
     let reply = client.call(db::DeleteWhereRequest::default()
         .table("shop/orders".into())
         .query("item == $item".into())
@@ -1214,18 +1168,18 @@ example!(db_recordmigration_1, "db", "RecordMigration", r#"{"database":"shop","n
         .name("shop/0001-seed".into())).await?;
 });
 
-example!(db_import_1, "db", "Import", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"jam","record":{"left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"create","table":"orders","id":"2","record":{"item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"restore_deleted":false}"#, |client| {
+example!(db_import_1, "db", "Import", r#"{"database":"shop","writes":[{"table":"stock","id":"jam","record":{"left":5}},{"table":"orders","id":"2","record":{"item":"jam"}}]}"#, |client| {
     let reply = client.call(db::ImportRequest::default()
         .database("shop".into())
         .writes(vec![
-            db::TableWrite::default()
+            db::Write::default()
                 .op(db::Op::Create)
                 .table("stock".into())
                 .id("jam".into())
                 .record([
                     ("left".into(), wire::Json(serde_json::json!(5))),
                 ].into()),
-            db::TableWrite::default()
+            db::Write::default()
                 .op(db::Op::Create)
                 .table("orders".into())
                 .id("2".into())
@@ -1235,7 +1189,7 @@ example!(db_import_1, "db", "Import", r#"{"database":"shop","writes":[{"op":"cre
         ])).await?;
 });
 
-example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"],"records":[],"release":""}"#, |client| {
+example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"]}"#, |client| {
     let reply = client.call(db::ConvertRequest::default()
         .table("shop/stock".into())
         .name("labels".into())
@@ -1243,13 +1197,13 @@ example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels"
         .fills(vec!["label".into()])).await?;
 });
 
-example!(db_readconversion_1, "db", "ReadConversion", r#"{"table":"shop/stock","name":"labels","after":0}"#, |client| {
+example!(db_readconversion_1, "db", "ReadConversion", r#"{"table":"shop/stock","name":"labels"}"#, |client| {
     let reply = client.call(db::ReadConversionRequest::default()
         .table("shop/stock".into())
         .name("labels".into())).await?;
 });
 
-example!(db_sql_1, "db", "Sql", r#"{"database":"","sql":"SELECT 3 * $price AS total","params":{"price":4}}"#, |client| {
+example!(db_sql_1, "db", "Sql", r#"{"sql":"SELECT 3 * $price AS total","params":{"price":4}}"#, |client| {
     let reply = client.call(db::SqlRequest::default()
         .sql("SELECT 3 * $price AS total".into())
         .params([("price".into(), wire::Json(serde_json::json!(4)))].into())).await?;
@@ -1266,7 +1220,7 @@ example!(dns_whois_1, "dns", "Whois", r#"{"domain":"www.example.com"}"#, |client
         .domain("www.example.com".into())).await?;
 });
 
-example!(email_send_1, "email", "Send", r#"{"from":"Example Shop","to":"joe@example.com","reply_to":"","subject":"Your order has shipped","text_body":"It arrives on Tuesday.","html_body":"","cc":[],"bcc":[],"attachments":[],"unsubscribe_url":""}"#, |client| {
+example!(email_send_1, "email", "Send", r#"{"from":"Example Shop","to":"joe@example.com","subject":"Your order has shipped","text_body":"It arrives on Tuesday."}"#, |client| {
     let reply = client.call(email::SendRequest::default()
         .from("Example Shop".into())
         .to("joe@example.com".into())
@@ -1289,7 +1243,7 @@ example!(email_status_1, "email", "Status", r#"{"id":"12056e59-5d56-40f6-aef0-90
         .id("12056e59-5d56-40f6-aef0-90f0cd25a209".into())).await?;
 });
 
-example!(email_messages_1, "email", "Messages", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(email_messages_1, "email", "Messages", r#"{}"#, |client| {
     let reply = client.call(email::MessagesRequest::default()).await?;
 });
 
@@ -1303,7 +1257,7 @@ example!(email_unsuppress_1, "email", "Unsuppress", r#"{"address":"joe@example.c
         .address("joe@example.com".into())).await?;
 });
 
-example!(emoji_find_1, "emoji", "Find", r#"{"alias":":beer:","tone":0}"#, |client| {
+example!(emoji_find_1, "emoji", "Find", r#"{"alias":":beer:"}"#, |client| {
     let reply = client.call(emoji::FindRequest {
         alias: ":beer:".into(),
         ..Default::default()
@@ -1347,7 +1301,7 @@ example!(emoji_random_1, "emoji", "Random", r#"{"group":"food"}"#, |client| {
     let reply = client.call(emoji::RandomRequest { group: "food".into() }).await?;
 });
 
-example!(emoji_list_1, "emoji", "List", r#"{"group":"food","limit":1,"cursor":""}"#, |client| {
+example!(emoji_list_1, "emoji", "List", r#"{"group":"food","limit":1}"#, |client| {
     let reply = client.call(emoji::ListRequest {
         group: "food".into(),
         limit: 1,
@@ -1370,7 +1324,7 @@ example!(ethereum_transaction_1, "ethereum", "Transaction", r#"{"hash":"0x7d4c13
         .hash("0x7d4c13ed95c0cee830d7457ec5a5976db1fc301cfa7a23fef0039a7ccf6aea87".into())).await?;
 });
 
-example!(evchargers_search_1, "evchargers", "Search", r#"{"location":{"latitude":51.53125,"longitude":-0.015625},"distance":1000,"box":null,"max_results":0,"country_id":"","operators":[],"connection_types":[],"levels":[],"min_power":50,"usage_types":[]}"#, |client| {
+example!(evchargers_search_1, "evchargers", "Search", r#"{"location":{"latitude":51.53125,"longitude":-0.015625},"distance":1000,"min_power":50}"#, |client| {
     let reply = client.call(evchargers::SearchRequest::default()
         .location(Some(
             evchargers::Coordinates::default()
@@ -1385,26 +1339,24 @@ example!(evchargers_referencedata_1, "evchargers", "ReferenceData", r#"{}"#, |cl
     let reply = client.call(evchargers::ReferenceDataRequest::default()).await?;
 });
 
-example!(event_publish_1, "event", "Publish", r#"{"topic":"user","message":{"type":"signup"},"key":""}"#, |client| {
-    let reply = client.call(event::PublishRequest {
-        topic: "user".into(),
-        message: [
+example!(event_publish_1, "event", "Publish", r#"{"topic":"user","message":{"type":"signup"}}"#, |client| {
+    let reply = client.call(event::PublishRequest::default()
+        .topic("user".into())
+        .message([
             ("type".into(), wire::Json(serde_json::json!("signup"))),
-        ].into(),
-        ..Default::default()
-    }).await?;
+        ].into())).await?;
 });
 
-example!(event_publish_2, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"},"key":"","delay_ms":0,"at":null}"#, |client| {
-    let reply = client.call(event::PublishV2Request::default()
+example!(event_publish_2, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"}}"#, |client| {
+    let reply = client.call(event::PublishRequest::default()
         .topic("jobs".into())
         .message([
             ("resize".into(), wire::Json(serde_json::json!("cat.jpg"))),
         ].into())).await?;
 });
 
-example!(event_publish_3, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"},"key":"","delay_ms":3600000,"at":null}"#, |client| {
-    let reply = client.call(event::PublishV2Request::default()
+example!(event_publish_3, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"},"delay_ms":3600000}"#, |client| {
+    let reply = client.call(event::PublishRequest::default()
         .topic("jobs".into())
         .message([
             ("resize".into(), wire::Json(serde_json::json!("cat.jpg"))),
@@ -1412,21 +1364,19 @@ example!(event_publish_3, "event", "Publish", r#"{"topic":"jobs","message":{"res
         .delay_ms(3600000)).await?;
 });
 
-example!(event_consume_1, "event", "Consume", r#"{"topic":"user","group":"mail","offset":"1970-01-01T00:00:00.000000001Z","after":"","reset":false,"manual_ack":true,"ack_wait":0}"#, |client| {
-    let mut items = client.stream(event::ConsumeRequest {
-        topic: "user".into(),
-        group: "mail".into(),
-        offset: wire::Rfc3339(1),
-        manual_ack: true,
-        ..Default::default()
-    }).await?;
+example!(event_consume_1, "event", "Consume", r#"{"topic":"user","group":"mail","offset":"1970-01-01T00:00:00.000000001Z","manual_ack":true}"#, |client| {
+    let mut items = client.stream(event::ConsumeRequest::default()
+        .topic("user".into())
+        .group("mail".into())
+        .offset(wire::Rfc3339(1))
+        .manual_ack(true)).await?;
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
 });
 
-example!(event_consume_2, "event", "Consume", r#"{"topic":"jobs","group":"workers","offset":"1970-01-01T00:00:00Z","after":"","reset":false,"manual_ack":true,"ack_wait":0,"prefetch":0}"#, |client| {
-    let mut items = client.stream(event::ConsumeV2Request::default()
+example!(event_consume_2, "event", "Consume", r#"{"topic":"jobs","group":"workers","manual_ack":true}"#, |client| {
+    let mut items = client.stream(event::ConsumeRequest::default()
         .topic("jobs".into())
         .group("workers".into())
         .manual_ack(true)).await?;
@@ -1435,7 +1385,7 @@ example!(event_consume_2, "event", "Consume", r#"{"topic":"jobs","group":"worker
     }
 });
 
-example!(event_read_1, "event", "Read", r#"{"topic":"user","limit":0,"offset":0}"#, |client| {
+example!(event_read_1, "event", "Read", r#"{"topic":"user"}"#, |client| {
     let reply = client.call(event::ReadRequest {
         topic: "user".into(),
         ..Default::default()
@@ -1443,9 +1393,9 @@ example!(event_read_1, "event", "Read", r#"{"topic":"user","limit":0,"offset":0}
 });
 
 example!(event_publishbatch_1, "event", "PublishBatch", r#"{"topic":"user","events":[{"message":{"type":"login"},"key":"ann"},{"message":{"type":"logout"},"key":"ann"}]}"#, |client| {
-    let reply = client.call(event::PublishBatchRequest {
-        topic: "user".into(),
-        events: vec![
+    let reply = client.call(event::PublishBatchRequest::default()
+        .topic("user".into())
+        .events(vec![
             event::News {
                 message: [
                     ("type".into(), wire::Json(serde_json::json!("login"))),
@@ -1458,12 +1408,11 @@ example!(event_publishbatch_1, "event", "PublishBatch", r#"{"topic":"user","even
                 ].into(),
                 key: "ann".into(),
             },
-        ],
-    }).await?;
+        ])).await?;
 });
 
-example!(event_publishbatch_2, "event", "PublishBatch", r#"{"topic":"jobs","events":[{"message":{"resize":"cat.jpg"},"key":""}],"delay_ms":86400000,"at":null}"#, |client| {
-    let reply = client.call(event::PublishBatchV2Request::default()
+example!(event_publishbatch_2, "event", "PublishBatch", r#"{"topic":"jobs","events":[{"message":{"resize":"cat.jpg"}}],"delay_ms":86400000}"#, |client| {
+    let reply = client.call(event::PublishBatchRequest::default()
         .topic("jobs".into())
         .events(vec![
             event::News {
@@ -1485,15 +1434,14 @@ example!(event_ack_1, "event", "Ack", r#"{"topic":"user","group":"mail","ids":["
 });
 
 example!(event_nack_1, "event", "Nack", r#"{"topic":"user","group":"mail","ids":["00000000-0000-7000-bdac-1597565b8144"]}"#, |client| {
-    let reply = client.call(event::NackRequest {
-        topic: "user".into(),
-        group: "mail".into(),
-        ids: vec!["00000000-0000-7000-bdac-1597565b8144".into()],
-    }).await?;
+    let reply = client.call(event::NackRequest::default()
+        .topic("user".into())
+        .group("mail".into())
+        .ids(vec!["00000000-0000-7000-bdac-1597565b8144".into()])).await?;
 });
 
-example!(event_nack_2, "event", "Nack", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"delay_ms":60000,"reason":"the disk is full","attempt":0,"give_up":false}"#, |client| {
-    let reply = client.call(event::NackV2Request::default()
+example!(event_nack_2, "event", "Nack", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"delay_ms":60000,"reason":"the disk is full"}"#, |client| {
+    let reply = client.call(event::NackRequest::default()
         .topic("jobs".into())
         .group("workers".into())
         .ids(vec!["00000000-0000-7000-95df-2ea78fec736f".into()])
@@ -1501,21 +1449,22 @@ example!(event_nack_2, "event", "Nack", r#"{"topic":"jobs","group":"workers","id
         .reason("the disk is full".into())).await?;
 });
 
-example!(event_topics_1, "event", "Topics", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(event_topics_1, "event", "Topics", r#"{}"#, |client| {
     let reply = client.call(event::TopicsRequest::default()).await?;
 });
 
-example!(event_topics_2, "event", "Topics", r#"{"limit":0,"cursor":"","include_empty":true}"#, |client| {
-    let reply = client.call(event::TopicsV2Request::default()
+example!(event_topics_2, "event", "Topics", r#"{"include_empty":true}"#, |client| {
+    let reply = client.call(event::TopicsRequest::default()
         .include_empty(true)).await?;
 });
 
 example!(event_groups_1, "event", "Groups", r#"{"topic":"user"}"#, |client| {
-    let reply = client.call(event::GroupsRequest { topic: "user".into() }).await?;
+    let reply = client.call(event::GroupsRequest::default()
+        .topic("user".into())).await?;
 });
 
-example!(event_groups_2, "event", "Groups", r#"{"topic":"jobs","triggers":false}"#, |client| {
-    let reply = client.call(event::GroupsV2Request::default()
+example!(event_groups_2, "event", "Groups", r#"{"topic":"jobs"}"#, |client| {
+    let reply = client.call(event::GroupsRequest::default()
         .topic("jobs".into())).await?;
 });
 
@@ -1532,32 +1481,32 @@ example!(event_configuregroup_1, "event", "ConfigureGroup", r#"{"topic":"jobs","
         .max_backoff_ms(Some(60000))).await?;
 });
 
-example!(event_deletegroup_1, "event", "DeleteGroup", r#"{"topic":"user","group":"crm","trigger":false}"#, |client| {
+example!(event_deletegroup_1, "event", "DeleteGroup", r#"{"topic":"user","group":"crm"}"#, |client| {
     let reply = client.call(event::DeleteGroupRequest::default()
         .topic("user".into())
         .group("crm".into())).await?;
 });
 
-example!(event_deadletters_1, "event", "DeadLetters", r#"{"topic":"jobs","group":"","limit":0,"cursor":"","trigger":false}"#, |client| {
+example!(event_deadletters_1, "event", "DeadLetters", r#"{"topic":"jobs"}"#, |client| {
     let reply = client.call(event::DeadLettersRequest::default()
         .topic("jobs".into())).await?;
 });
 
-example!(event_replaydeadletters_1, "event", "ReplayDeadLetters", r#"{"topic":"jobs","group":"workers","ids":[],"all":true,"trigger":false,"to":""}"#, |client| {
+example!(event_replaydeadletters_1, "event", "ReplayDeadLetters", r#"{"topic":"jobs","group":"workers","all":true}"#, |client| {
     let reply = client.call(event::ReplayDeadLettersRequest::default()
         .topic("jobs".into())
         .group("workers".into())
         .all(true)).await?;
 });
 
-example!(event_deletedeadletters_1, "event", "DeleteDeadLetters", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"all":false,"trigger":false}"#, |client| {
+example!(event_deletedeadletters_1, "event", "DeleteDeadLetters", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"]}"#, |client| {
     let reply = client.call(event::DeleteDeadLettersRequest::default()
         .topic("jobs".into())
         .group("workers".into())
         .ids(vec!["00000000-0000-7000-95df-2ea78fec736f".into()])).await?;
 });
 
-example!(event_setwebhook_1, "event", "SetWebhook", r#"{"topic":"user","group":"crm","url":"https://example.com/hooks/user","concurrency":0,"secret":"whsec_ZXhhbXBsZSBvbmx5LCB1c2UgYW5vdGhlciBvbmU=","rotate_secret":false,"offset":null}"#, |client| {
+example!(event_setwebhook_1, "event", "SetWebhook", r#"{"topic":"user","group":"crm","url":"https://example.com/hooks/user","secret":"whsec_ZXhhbXBsZSBvbmx5LCB1c2UgYW5vdGhlciBvbmU="}"#, |client| {
     let reply = client.call(event::SetWebhookRequest::default()
         .topic("user".into())
         .group("crm".into())
@@ -1571,7 +1520,7 @@ example!(event_deletewebhook_1, "event", "DeleteWebhook", r#"{"topic":"user","gr
         .group("crm".into())).await?;
 });
 
-example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"ack_wait":600,"attempt":0}"#, |client| {
+example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"ack_wait":600}"#, |client| {
     let reply = client.call(event::ExtendRequest::default()
         .topic("jobs".into())
         .group("workers".into())
@@ -1579,7 +1528,7 @@ example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers"
         .ack_wait(600)).await?;
 });
 
-example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false,"replaces":"","discard":false}"#, |client| {
+example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome"}"#, |client| {
     let reply = client.call(event::ReserveTriggerRequest::default()
         .topic("user".into())
         .group("function:welcome".into())).await?;
@@ -1592,7 +1541,7 @@ example!(file_read_1, "file", "Read", r#"{"project":"examples","path":"/document
     }).await?;
 });
 
-example!(file_list_1, "file", "List", r#"{"project":"examples","path":"/documents","limit":0,"cursor":""}"#, |client| {
+example!(file_list_1, "file", "List", r#"{"project":"examples","path":"/documents"}"#, |client| {
     let reply = client.call(file::ListRequest {
         project: "examples".into(),
         path: "/documents".into(),
@@ -1600,7 +1549,7 @@ example!(file_list_1, "file", "List", r#"{"project":"examples","path":"/document
     }).await?;
 });
 
-example!(file_save_1, "file", "Save", r#"{"file":{"project":"examples","path":"/documents/text-files/file.txt","content":"file content example","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","metadata":{},"encoding":"text","size":0,"version":0},"public":false,"if_version":0}"#, |client| {
+example!(file_save_1, "file", "Save", r#"{"file":{"project":"examples","path":"/documents/text-files/file.txt","content":"file content example"}}"#, |client| {
     let reply = client.call(file::SaveRequest {
         file: file::Record {
             project: "examples".into(),
@@ -1615,7 +1564,7 @@ example!(file_save_1, "file", "Save", r#"{"file":{"project":"examples","path":"/
     }).await?;
 });
 
-example!(file_delete_1, "file", "Delete", r#"{"project":"examples","path":"/documents/text-files/file.txt","if_version":0,"upload":""}"#, |client| {
+example!(file_delete_1, "file", "Delete", r#"{"project":"examples","path":"/documents/text-files/file.txt"}"#, |client| {
     let reply = client.call(file::DeleteRequest {
         project: "examples".into(),
         path: "/documents/text-files/file.txt".into(),
@@ -1623,7 +1572,7 @@ example!(file_delete_1, "file", "Delete", r#"{"project":"examples","path":"/docu
     }).await?;
 });
 
-example!(file_upload_1, "file", "Upload", r#"{"project":"examples","path":"/a.bin","upload":"","at":0,"content":"AQID","last":true,"if_version":0}"#, |client| {
+example!(file_upload_1, "file", "Upload", r#"{"project":"examples","path":"/a.bin","content":"AQID","last":true}"#, |client| {
     let reply = client.call(file::UploadRequest {
         project: "examples".into(),
         path: "/a.bin".into(),
@@ -1633,7 +1582,7 @@ example!(file_upload_1, "file", "Upload", r#"{"project":"examples","path":"/a.bi
     }).await?;
 });
 
-example!(file_download_1, "file", "Download", r#"{"project":"examples","path":"/a.bin","from":1,"length":0,"if_version":0}"#, |client| {
+example!(file_download_1, "file", "Download", r#"{"project":"examples","path":"/a.bin","from":1}"#, |client| {
     let mut items = client.stream(file::DownloadRequest {
         project: "examples".into(),
         path: "/a.bin".into(),
@@ -1660,7 +1609,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":"","public":false,"limit":[],"file":""}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","runtime":"js","scopes":["none"]}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1668,14 +1617,14 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":"","limit":null,"file":""}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","env_vars":{"LANGUAGE":"en"},"schedule":"0 9 * * *"}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())
         .schedule(Some("0 9 * * *".into()))).await?;
 });
 
-example!(function_call_1, "function", "Call", r#"{"name":"hello","request":{"name":"Ann"},"any_status":false}"#, |client| {
+example!(function_call_1, "function", "Call", r#"{"name":"hello","request":{"name":"Ann"}}"#, |client| {
     let reply = client.call(function::CallRequest::default()
         .name("hello".into())
         .request([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
@@ -1686,7 +1635,7 @@ example!(function_describe_1, "function", "Describe", r#"{"name":"hello"}"#, |cl
         .name("hello".into())).await?;
 });
 
-example!(function_list_1, "function", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(function_list_1, "function", "List", r#"{}"#, |client| {
     let reply = client.call(function::ListRequest::default()).await?;
 });
 
@@ -1713,12 +1662,12 @@ example!(function_reserve_1, "function", "Reserve", r#"{"name":"shop"}"#, |clien
         .name("shop".into())).await?;
 });
 
-example!(function_logs_1, "function", "Logs", r#"{"name":"hello","logs_type":""}"#, |client| {
+example!(function_logs_1, "function", "Logs", r#"{"name":"hello"}"#, |client| {
     let reply = client.call(function::LogsRequest::default()
         .name("hello".into())).await?;
 });
 
-example!(function_tail_1, "function", "Tail", r#"{"name":"hello","after":0}"#, |client| {
+example!(function_tail_1, "function", "Tail", r#"{"name":"hello"}"#, |client| {
     let mut items = client.stream(function::TailRequest::default()
         .name("hello".into())).await?;
     while let Some(item) = items.next().await {
@@ -1726,7 +1675,7 @@ example!(function_tail_1, "function", "Tail", r#"{"name":"hello","after":0}"#, |
     }
 });
 
-example!(function_upload_1, "function", "Upload", r#"{"name":"hello","upload":"build-7","at":0,"content":"AGFzbQEAAAA="}"#, |client| {
+example!(function_upload_1, "function", "Upload", r#"{"name":"hello","upload":"build-7","content":"AGFzbQEAAAA="}"#, |client| {
     let reply = client.call(function::UploadRequest::default()
         .name("hello".into())
         .upload("build-7".into())
@@ -1738,7 +1687,7 @@ example!(function_versions_1, "function", "Versions", r#"{"name":"hello"}"#, |cl
         .name("hello".into())).await?;
 });
 
-example!(function_rollback_1, "function", "Rollback", r#"{"name":"hello","version":0}"#, |client| {
+example!(function_rollback_1, "function", "Rollback", r#"{"name":"hello"}"#, |client| {
     let reply = client.call(function::RollbackRequest::default()
         .name("hello".into())).await?;
 });
@@ -1748,7 +1697,7 @@ example!(function_backlog_1, "function", "Backlog", r#"{"name":"hello"}"#, |clie
         .name("hello".into())).await?;
 });
 
-example!(geocoding_lookup_1, "geocoding", "Lookup", r#"{"address":"Place du Casino","city":"Monaco","postcode":"","country":""}"#, |client| {
+example!(geocoding_lookup_1, "geocoding", "Lookup", r#"{"address":"Place du Casino","city":"Monaco"}"#, |client| {
     let reply = client.call(geocoding::LookupRequest::default()
         .address("Place du Casino".into())
         .city("Monaco".into())).await?;
@@ -1760,13 +1709,13 @@ example!(geocoding_reverse_1, "geocoding", "Reverse", r#"{"latitude":43.73944,"l
         .longitude(Some(7.42722))).await?;
 });
 
-example!(gifs_search_1, "gifs", "Search", r#"{"query":"happy cat","limit":1,"offset":0,"rating":"","lang":""}"#, |client| {
+example!(gifs_search_1, "gifs", "Search", r#"{"query":"happy cat","limit":1}"#, |client| {
     let reply = client.call(gifs::SearchRequest::default()
         .query("happy cat".into())
         .limit(1)).await?;
 });
 
-example!(github_authorize_1, "github", "Authorize", r#"{"installation_id":"","code":"","token":"TOKEN"}"#, |client| {
+example!(github_authorize_1, "github", "Authorize", r#"{"token":"TOKEN"}"#, |client| {
     let reply = client.call(github::AuthorizeRequest::default()
         .token("TOKEN".into())).await?;
 });
@@ -1794,7 +1743,7 @@ example!(google_search_1, "google", "Search", r#"{"query":"how to make donuts"}"
         .query("how to make donuts".into())).await?;
 });
 
-example!(helloworld_call_1, "helloworld", "Call", r#"{"name":"John","language":"en"}"#, |client| {
+example!(helloworld_call_1, "helloworld", "Call", r#"{"name":"John"}"#, |client| {
     let reply = client.call(helloworld::CallRequest {
         name: "John".into(),
         ..Default::default()
@@ -1808,7 +1757,7 @@ example!(helloworld_call_2, "helloworld", "Call", r#"{"name":"John","language":"
     }).await?;
 });
 
-example!(helloworld_stream_1, "helloworld", "Stream", r#"{"name":"John","messages":2,"interval_ms":0,"language":"en"}"#, |client| {
+example!(helloworld_stream_1, "helloworld", "Stream", r#"{"name":"John","messages":2}"#, |client| {
     let mut items = client.stream(helloworld::StreamRequest {
         name: "John".into(),
         messages: 2,
@@ -1825,7 +1774,7 @@ example!(holidays_countries_1, "holidays", "Countries", r#"{"country_code":"GB"}
     }).await?;
 });
 
-example!(holidays_list_1, "holidays", "List", r#"{"year":2027,"country_code":"DE","regions":[],"types":[],"from":"2027-10-01","to":"2027-10-15"}"#, |client| {
+example!(holidays_list_1, "holidays", "List", r#"{"year":2027,"country_code":"DE","from":"2027-10-01","to":"2027-10-15"}"#, |client| {
     let reply = client.call(holidays::ListRequest {
         year: 2027,
         country_code: "DE".into(),
@@ -1835,7 +1784,7 @@ example!(holidays_list_1, "holidays", "List", r#"{"year":2027,"country_code":"DE
     }).await?;
 });
 
-example!(holidays_next_1, "holidays", "Next", r#"{"country_code":"DE","region":"","from":"2027-09-01","count":0}"#, |client| {
+example!(holidays_next_1, "holidays", "Next", r#"{"country_code":"DE","from":"2027-09-01"}"#, |client| {
     let reply = client.call(holidays::NextRequest {
         country_code: "DE".into(),
         from: "2027-09-01".into(),
@@ -1860,7 +1809,7 @@ example!(holidays_workingdays_1, "holidays", "WorkingDays", r#"{"country_code":"
     }).await?;
 });
 
-example!(holidays_addworkingdays_1, "holidays", "AddWorkingDays", r#"{"country_code":"DE","region":"","date":"2027-03-25","days":1}"#, |client| {
+example!(holidays_addworkingdays_1, "holidays", "AddWorkingDays", r#"{"country_code":"DE","date":"2027-03-25","days":1}"#, |client| {
     let reply = client.call(holidays::AddWorkingDaysRequest {
         country_code: "DE".into(),
         date: "2027-03-25".into(),
@@ -1869,7 +1818,7 @@ example!(holidays_addworkingdays_1, "holidays", "AddWorkingDays", r#"{"country_c
     }).await?;
 });
 
-example!(holidays_longweekends_1, "holidays", "LongWeekends", r#"{"year":2027,"country_code":"DE","region":""}"#, |client| {
+example!(holidays_longweekends_1, "holidays", "LongWeekends", r#"{"year":2027,"country_code":"DE"}"#, |client| {
     let reply = client.call(holidays::LongWeekendsRequest {
         year: 2027,
         country_code: "DE".into(),
@@ -1877,7 +1826,7 @@ example!(holidays_longweekends_1, "holidays", "LongWeekends", r#"{"year":2027,"c
     }).await?;
 });
 
-example!(holidays_export_1, "holidays", "Export", r#"{"year":2027,"country_code":"IN","region":"","from":"2027-12-25"}"#, |client| {
+example!(holidays_export_1, "holidays", "Export", r#"{"year":2027,"country_code":"IN","from":"2027-12-25"}"#, |client| {
     let reply = client.call(holidays::ExportRequest {
         year: 2027,
         country_code: "IN".into(),
@@ -1886,14 +1835,14 @@ example!(holidays_export_1, "holidays", "Export", r#"{"year":2027,"country_code"
     }).await?;
 });
 
-example!(id_generate_1, "id", "Generate", r#"{"type":"nanoid","count":0,"prefix":"","length":0,"alphabet":""}"#, |client| {
+example!(id_generate_1, "id", "Generate", r#"{"type":"nanoid"}"#, |client| {
     let reply = client.call(id::GenerateRequest {
         r#type: "nanoid".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(id_generate_2, "id", "Generate", r#"{"type":"uuid","count":2,"prefix":"usr","length":0,"alphabet":""}"#, |client| {
+example!(id_generate_2, "id", "Generate", r#"{"type":"uuid","count":2,"prefix":"usr"}"#, |client| {
     let reply = client.call(id::GenerateRequest {
         r#type: "uuid".into(),
         count: 2,
@@ -1906,7 +1855,7 @@ example!(id_types_1, "id", "Types", r#"{}"#, |client| {
     let reply = client.call(id::TypesRequest {}).await?;
 });
 
-example!(id_parse_1, "id", "Parse", r#"{"id":"1971933570662428683","type":""}"#, |client| {
+example!(id_parse_1, "id", "Parse", r#"{"id":"1971933570662428683"}"#, |client| {
     let reply = client.call(id::ParseRequest {
         id: "1971933570662428683".into(),
         ..Default::default()
@@ -1925,22 +1874,20 @@ example!(id_sequence_2, "id", "Sequence", r#"{"name":"invoices"}"#, |client| {
     }).await?;
 });
 
-example!(image_upload_1, "image", "Upload", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.gif","private":false,"variants":false,"ttl":0}"#, |client| {
-    let reply = client.call(image::UploadRequest {
-        base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
-        name: "dot.gif".into(),
-        ..Default::default()
-    }).await?;
+example!(image_upload_1, "image", "Upload", r#"{"base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","name":"dot.gif"}"#, |client| {
+    let reply = client.call(image::UploadRequest::default()
+        .base64("data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into())
+        .name("dot.gif".into())).await?;
 });
 
-example!(image_upload_2, "image", "Upload", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.gif","private":false,"variants":false,"ttl":0,"strip_metadata":true}"#, |client| {
-    let reply = client.call(image::UploadV2Request::default()
+example!(image_upload_2, "image", "Upload", r#"{"base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","name":"dot.gif","strip_metadata":true}"#, |client| {
+    let reply = client.call(image::UploadRequest::default()
         .base64("data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into())
         .name("dot.gif".into())
         .strip_metadata(true)).await?;
 });
 
-example!(image_resize_1, "image", "Resize", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"big.png","outputURL":true,"quality":0,"width":100,"height":0,"fit":"fill","cropOptions":{"width":0,"height":0,"anchor":""},"rotate":0,"flip":"none","blur":0,"grayscale":false}"#, |client| {
+example!(image_resize_1, "image", "Resize", r#"{"base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","name":"big.png","outputURL":true,"width":100}"#, |client| {
     let reply = client.call(image::ResizeRequest {
         base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
         name: "big.png".into(),
@@ -1950,7 +1897,7 @@ example!(image_resize_1, "image", "Resize", r#"{"file":"","base64":"data:image/g
     }).await?;
 });
 
-example!(image_convert_1, "image", "Convert", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.jpg","outputURL":true,"quality":0}"#, |client| {
+example!(image_convert_1, "image", "Convert", r#"{"base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","name":"dot.jpg","outputURL":true}"#, |client| {
     let reply = client.call(image::ConvertRequest {
         base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
         name: "dot.jpg".into(),
@@ -1965,19 +1912,19 @@ example!(image_delete_1, "image", "Delete", r#"{"url":"http://localhost:8080/ima
     }).await?;
 });
 
-example!(image_detect_1, "image", "Detect", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":""}"#, |client| {
+example!(image_detect_1, "image", "Detect", r#"{"base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs="}"#, |client| {
     let reply = client.call(image::DetectRequest {
         base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(image_list_1, "image", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(image_list_1, "image", "List", r#"{}"#, |client| {
     let reply = client.call(image::ListRequest::default()).await?;
 });
 
-example!(image_list_2, "image", "List", r#"{"limit":0,"cursor":"","prefix":"dot"}"#, |client| {
-    let reply = client.call(image::ListV2Request::default()
+example!(image_list_2, "image", "List", r#"{"prefix":"dot"}"#, |client| {
+    let reply = client.call(image::ListRequest::default()
         .prefix("dot".into())).await?;
 });
 
@@ -1988,7 +1935,7 @@ example!(image_link_1, "image", "Link", r#"{"name":"dot.gif","ttl":60}"#, |clien
     }).await?;
 });
 
-example!(image_setrules_1, "image", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner","max_bytes":0}]}"#, |client| {
+example!(image_setrules_1, "image", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner"}]}"#, |client| {
     let reply = client.call(image::SetRulesRequest::default()
         .rules(vec![
             image::Rule::default()
@@ -2007,7 +1954,7 @@ example!(ip_lookup_1, "ip", "Lookup", r#"{"ip":"93.148.214.31"}"#, |client| {
         .ip("93.148.214.31".into())).await?;
 });
 
-example!(joke_random_1, "joke", "Random", r#"{"count":0,"category":"animals","lang":"","exclude":[]}"#, |client| {
+example!(joke_random_1, "joke", "Random", r#"{"category":"animals"}"#, |client| {
     let reply = client.call(joke::RandomRequest {
         category: "animals".into(),
         ..Default::default()
@@ -2018,18 +1965,18 @@ example!(joke_get_1, "joke", "Get", r#"{"id":"1"}"#, |client| {
     let reply = client.call(joke::GetRequest { id: "1".into() }).await?;
 });
 
-example!(joke_daily_1, "joke", "Daily", r#"{"date":"","lang":""}"#, |client| {
+example!(joke_daily_1, "joke", "Daily", r#"{}"#, |client| {
     let reply = client.call(joke::DailyRequest::default()).await?;
 });
 
-example!(joke_search_1, "joke", "Search", r#"{"query":"bear teeth","lang":"","limit":0}"#, |client| {
+example!(joke_search_1, "joke", "Search", r#"{"query":"bear teeth"}"#, |client| {
     let reply = client.call(joke::SearchRequest {
         query: "bear teeth".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(joke_categories_1, "joke", "Categories", r#"{"lang":""}"#, |client| {
+example!(joke_categories_1, "joke", "Categories", r#"{}"#, |client| {
     let reply = client.call(joke::CategoriesRequest::default()).await?;
 });
 
@@ -2046,7 +1993,7 @@ example!(lists_read_1, "lists", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd
     }).await?;
 });
 
-example!(lists_update_1, "lists", "Update", r#"{"list":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","name":"Shop","items":["rice"],"tasks":[],"archived":false,"version":0},"version":7}"#, |client| {
+example!(lists_update_1, "lists", "Update", r#"{"list":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","name":"Shop","items":["rice"]},"version":7}"#, |client| {
     let reply = client.call(lists::UpdateRequest {
         list: lists::List {
             id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
@@ -2066,7 +2013,7 @@ example!(lists_delete_1, "lists", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(lists_list_1, "lists", "List", r#"{"limit":0,"cursor":"","name_prefix":"","archived":false}"#, |client| {
+example!(lists_list_1, "lists", "List", r#"{}"#, |client| {
     let reply = client.call(lists::ListRequest::default()).await?;
 });
 
@@ -2088,7 +2035,7 @@ example!(lists_range_1, "lists", "Range", r#"{"id":"12056e59-5d56-40f6-aef0-90f0
     }).await?;
 });
 
-example!(lists_push_1, "lists", "Push", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","items":["eggs"],"front":false}"#, |client| {
+example!(lists_push_1, "lists", "Push", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","items":["eggs"]}"#, |client| {
     let reply = client.call(lists::PushRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         items: vec!["eggs".into()],
@@ -2104,7 +2051,7 @@ example!(lists_pop_1, "lists", "Pop", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25
     }).await?;
 });
 
-example!(lists_insert_1, "lists", "Insert", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":1,"item":"tea","version":0}"#, |client| {
+example!(lists_insert_1, "lists", "Insert", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":1,"item":"tea"}"#, |client| {
     let reply = client.call(lists::InsertRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         index: 1,
@@ -2113,7 +2060,7 @@ example!(lists_insert_1, "lists", "Insert", r#"{"id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(lists_remove_1, "lists", "Remove", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":null,"item":"tea","version":0}"#, |client| {
+example!(lists_remove_1, "lists", "Remove", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","item":"tea"}"#, |client| {
     let reply = client.call(lists::RemoveRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         item: Some("tea".into()),
@@ -2121,7 +2068,7 @@ example!(lists_remove_1, "lists", "Remove", r#"{"id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(lists_move_1, "lists", "Move", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","from":2,"to":0,"version":3}"#, |client| {
+example!(lists_move_1, "lists", "Move", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","from":2,"version":3}"#, |client| {
     let reply = client.call(lists::MoveRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         from: 2,
@@ -2130,7 +2077,7 @@ example!(lists_move_1, "lists", "Move", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd
     }).await?;
 });
 
-example!(lists_mark_1, "lists", "Mark", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":0,"task":{"done":true,"due":0,"assignee":""},"version":0}"#, |client| {
+example!(lists_mark_1, "lists", "Mark", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","task":{"done":true}}"#, |client| {
     let reply = client.call(lists::MarkRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         task: lists::Task { done: true, ..Default::default() },
@@ -2138,14 +2085,14 @@ example!(lists_mark_1, "lists", "Mark", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd
     }).await?;
 });
 
-example!(lists_archive_1, "lists", "Archive", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","restore":false}"#, |client| {
+example!(lists_archive_1, "lists", "Archive", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
     let reply = client.call(lists::ArchiveRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(location_save_1, "location", "Save", r#"{"entity":{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761},"speed":0.0,"heading":0.0,"metadata":{},"distance":0.0},"ttl":0}"#, |client| {
+example!(location_save_1, "location", "Save", r#"{"entity":{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761}}}"#, |client| {
     let reply = client.call(location::SaveRequest {
         entity: location::Entity {
             id: "1".into(),
@@ -2167,7 +2114,7 @@ example!(location_read_1, "location", "Read", r#"{"id":"1"}"#, |client| {
     let reply = client.call(location::ReadRequest { id: "1".into() }).await?;
 });
 
-example!(location_search_1, "location", "Search", r#"{"center":{"latitude":51.512061,"longitude":-0.120022,"timestamp":0},"radius":500.0,"type":"bike","bounds":null,"polygon":[],"limit":0,"cursor":""}"#, |client| {
+example!(location_search_1, "location", "Search", r#"{"center":{"latitude":51.512061,"longitude":-0.120022},"radius":500.0,"type":"bike"}"#, |client| {
     let reply = client.call(location::SearchRequest {
         center: Some(
             location::Point {
@@ -2182,7 +2129,7 @@ example!(location_search_1, "location", "Search", r#"{"center":{"latitude":51.51
     }).await?;
 });
 
-example!(location_savebatch_1, "location", "SaveBatch", r#"{"entities":[{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761},"speed":0.0,"heading":0.0,"metadata":{},"distance":0.0}],"ttl":60}"#, |client| {
+example!(location_savebatch_1, "location", "SaveBatch", r#"{"entities":[{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761}}],"ttl":60}"#, |client| {
     let reply = client.call(location::SaveBatchRequest {
         entities: vec![
             location::Entity {
@@ -2202,14 +2149,14 @@ example!(location_savebatch_1, "location", "SaveBatch", r#"{"entities":[{"id":"1
     }).await?;
 });
 
-example!(location_track_1, "location", "Track", r#"{"id":"1","from":0,"to":0,"limit":0,"cursor":""}"#, |client| {
+example!(location_track_1, "location", "Track", r#"{"id":"1"}"#, |client| {
     let reply = client.call(location::TrackRequest {
         id: "1".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(location_fence_1, "location", "Fence", r#"{"id":"1","name":"town","center":{"latitude":51.512061,"longitude":-0.120022,"timestamp":0},"radius":9000.0,"topic":"","remove":false}"#, |client| {
+example!(location_fence_1, "location", "Fence", r#"{"id":"1","name":"town","center":{"latitude":51.512061,"longitude":-0.120022},"radius":9000.0}"#, |client| {
     let reply = client.call(location::FenceRequest {
         id: "1".into(),
         name: "town".into(),
@@ -2242,7 +2189,7 @@ example!(memegen_templates_1, "memegen", "Templates", r#"{}"#, |client| {
     let reply = client.call(memegen::TemplatesRequest::default()).await?;
 });
 
-example!(memegen_generate_1, "memegen", "Generate", r#"{"id":"local-plain","top_text":"It compiles","bottom_text":"Ship it","font":"","max_font_size":"","image":""}"#, |client| {
+example!(memegen_generate_1, "memegen", "Generate", r#"{"id":"local-plain","top_text":"It compiles","bottom_text":"Ship it"}"#, |client| {
     let reply = client.call(memegen::GenerateRequest::default()
         .id("local-plain".into())
         .top_text("It compiles".into())
@@ -2259,7 +2206,7 @@ example!(minecraft_ping_1, "minecraft", "Ping", r#"{"address":"play.example.com:
         .address("play.example.com:25565".into())).await?;
 });
 
-example!(movie_search_1, "movie", "Search", r#"{"language":"","query":"inception","page":0,"region":"","year":2010,"primary_release_year":0}"#, |client| {
+example!(movie_search_1, "movie", "Search", r#"{"query":"inception","year":2010}"#, |client| {
     let reply = client.call(movie::SearchRequest::default()
         .query("inception".into())
         .year(2010)).await?;
@@ -2281,24 +2228,24 @@ example!(mq_subscribe_1, "mq", "Subscribe", r#"{"topic":"orders"}"#, |client| {
     }
 });
 
-example!(news_headlines_1, "news", "Headlines", r#"{"language":"","locale":"us,ca","date":""}"#, |client| {
+example!(news_headlines_1, "news", "Headlines", r#"{"locale":"us,ca"}"#, |client| {
     let reply = client.call(news::HeadlinesRequest::default()
         .locale("us,ca".into())).await?;
 });
 
-example!(news_topstories_1, "news", "TopStories", r#"{"language":"en","locale":"us","date":""}"#, |client| {
+example!(news_topstories_1, "news", "TopStories", r#"{"language":"en","locale":"us"}"#, |client| {
     let reply = client.call(news::TopStoriesRequest::default()
         .language("en".into())
         .locale("us".into())).await?;
 });
 
-example!(nft_assets_1, "nft", "Assets", r#"{"limit":1,"offset":0,"order":"","order_by":"","collection":"cryptopunks","cursor":"","owner":""}"#, |client| {
+example!(nft_assets_1, "nft", "Assets", r#"{"limit":1,"collection":"cryptopunks"}"#, |client| {
     let reply = client.call(nft::AssetsRequest::default()
         .limit(1)
         .collection("cryptopunks".into())).await?;
 });
 
-example!(nft_collections_1, "nft", "Collections", r#"{"limit":1,"offset":0,"owner":""}"#, |client| {
+example!(nft_collections_1, "nft", "Collections", r#"{"limit":1}"#, |client| {
     let reply = client.call(nft::CollectionsRequest::default().limit(1)).await?;
 });
 
@@ -2313,7 +2260,7 @@ example!(nft_collection_1, "nft", "Collection", r#"{"slug":"doodles-official"}"#
         .slug("doodles-official".into())).await?;
 });
 
-example!(notes_create_1, "notes", "Create", r#"{"title":"Ideas","text":"Grow basil","tags":[]}"#, |client| {
+example!(notes_create_1, "notes", "Create", r#"{"title":"Ideas","text":"Grow basil"}"#, |client| {
     let reply = client.call(notes::CreateRequest {
         title: "Ideas".into(),
         text: "Grow basil".into(),
@@ -2327,7 +2274,7 @@ example!(notes_read_1, "notes", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd
     }).await?;
 });
 
-example!(notes_update_1, "notes", "Update", r#"{"note":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","title":"","text":"","tags":[],"pinned":true,"archived":false,"version":0},"fields":["pinned"],"version":1}"#, |client| {
+example!(notes_update_1, "notes", "Update", r#"{"note":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","pinned":true},"fields":["pinned"],"version":1}"#, |client| {
     let reply = client.call(notes::UpdateRequest {
         note: notes::Note {
             id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
@@ -2347,14 +2294,14 @@ example!(notes_delete_1, "notes", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90
     }).await?;
 });
 
-example!(notes_list_1, "notes", "List", r#"{"limit":0,"cursor":"","query":"basil","tag":"","pinned":false,"archived":false}"#, |client| {
+example!(notes_list_1, "notes", "List", r#"{"query":"basil"}"#, |client| {
     let reply = client.call(notes::ListRequest {
         query: "basil".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(notes_events_1, "notes", "Events", r#"{"id":"","after":"1"}"#, |client| {
+example!(notes_events_1, "notes", "Events", r#"{"after":"1"}"#, |client| {
     let mut items = client.stream(notes::EventsRequest {
         after: "1".into(),
         ..Default::default()
@@ -2377,7 +2324,7 @@ example!(notes_share_1, "notes", "Share", r#"{"id":"12056e59-5d56-40f6-aef0-90f0
     }).await?;
 });
 
-example!(otp_generate_1, "otp", "Generate", r#"{"id":"asim@example.com","size":6,"expiry":120,"purpose":"","alphabet":""}"#, |client| {
+example!(otp_generate_1, "otp", "Generate", r#"{"id":"asim@example.com","size":6,"expiry":120}"#, |client| {
     let reply = client.call(otp::GenerateRequest {
         id: "asim@example.com".into(),
         size: 6,
@@ -2386,7 +2333,7 @@ example!(otp_generate_1, "otp", "Generate", r#"{"id":"asim@example.com","size":6
     }).await?;
 });
 
-example!(otp_validate_1, "otp", "Validate", r#"{"id":"asim@example.com","code":"838534","purpose":""}"#, |client| {
+example!(otp_validate_1, "otp", "Validate", r#"{"id":"asim@example.com","code":"838534"}"#, |client| {
     let reply = client.call(otp::ValidateRequest {
         id: "asim@example.com".into(),
         code: "838534".into(),
@@ -2394,7 +2341,7 @@ example!(otp_validate_1, "otp", "Validate", r#"{"id":"asim@example.com","code":"
     }).await?;
 });
 
-example!(otp_validate_2, "otp", "Validate", r#"{"id":"asim@example.com","code":"838534","purpose":""}"#, |client| {
+example!(otp_validate_2, "otp", "Validate", r#"{"id":"asim@example.com","code":"838534"}"#, |client| {
     let reply = client.call(otp::ValidateRequest {
         id: "asim@example.com".into(),
         code: "838534".into(),
@@ -2402,7 +2349,7 @@ example!(otp_validate_2, "otp", "Validate", r#"{"id":"asim@example.com","code":"
     }).await?;
 });
 
-example!(otp_enroll_1, "otp", "Enroll", r#"{"id":"asim@example.com","issuer":"Example","account":""}"#, |client| {
+example!(otp_enroll_1, "otp", "Enroll", r#"{"id":"asim@example.com","issuer":"Example"}"#, |client| {
     let reply = client.call(otp::EnrollRequest {
         id: "asim@example.com".into(),
         issuer: "Example".into(),
@@ -2423,13 +2370,13 @@ example!(otp_unenroll_1, "otp", "Unenroll", r#"{"id":"asim@example.com"}"#, |cli
     }).await?;
 });
 
-example!(otp_send_1, "otp", "Send", r#"{"id":"asim@example.com","to":"","from":"Example","subject":"","text":"","size":0,"expiry":0,"purpose":"","alphabet":""}"#, |client| {
+example!(otp_send_1, "otp", "Send", r#"{"id":"asim@example.com","from":"Example"}"#, |client| {
     let reply = client.call(otp::SendRequest::default()
         .id("asim@example.com".into())
         .from("Example".into())).await?;
 });
 
-example!(package_prepare_1, "package", "Prepare", r#"{"name":"meeting-rooms","grants":["fetch:example.com"],"interface":{"summary":"Books rooms","endpoints":{"Book":{"summary":"","reads":false,"end_users":true,"request":{},"response":{},"errors":{"taken":409}}}},"breaking":false,"dry_run":false}"#, |client| {
+example!(package_prepare_1, "package", "Prepare", r#"{"name":"meeting-rooms","grants":["fetch:example.com"],"interface":{"summary":"Books rooms","endpoints":{"Book":{"end_users":true,"errors":{"taken":409}}}}}"#, |client| {
     let reply = client.call(package::PrepareRequest::default()
         .name("meeting-rooms".into())
         .grants(vec!["fetch:example.com".into()])
@@ -2445,7 +2392,7 @@ example!(package_prepare_1, "package", "Prepare", r#"{"name":"meeting-rooms","gr
             ].into()))).await?;
 });
 
-example!(package_activate_1, "package", "Activate", r#"{"name":"meeting-rooms","interface":{"summary":"Books rooms","endpoints":{"Book":{"summary":"","reads":false,"end_users":true,"request":{},"response":{},"errors":{"taken":409}}}},"breaking":false}"#, |client| {
+example!(package_activate_1, "package", "Activate", r#"{"name":"meeting-rooms","interface":{"summary":"Books rooms","endpoints":{"Book":{"end_users":true,"errors":{"taken":409}}}}}"#, |client| {
     let reply = client.call(package::ActivateRequest::default()
         .name("meeting-rooms".into())
         .interface(package::Interface::default()
@@ -2483,7 +2430,7 @@ example!(package_erase_1, "package", "Erase", r#"{"name":"meeting-rooms"}"#, |cl
         .name("meeting-rooms".into())).await?;
 });
 
-example!(package_serve_1, "package", "Serve", r#"{"name":"meeting-rooms","endpoints":["Book"],"concurrency":8,"label":""}"#, |client| {
+example!(package_serve_1, "package", "Serve", r#"{"name":"meeting-rooms","endpoints":["Book"],"concurrency":8}"#, |client| {
     let mut items = client.stream(package::ServeRequest::default()
         .name("meeting-rooms".into())
         .endpoints(vec!["Book".into()])
@@ -2493,7 +2440,7 @@ example!(package_serve_1, "package", "Serve", r#"{"name":"meeting-rooms","endpoi
     }
 });
 
-example!(package_reply_1, "package", "Reply", r#"{"ticket":"meeting-rooms.1.53f955076a9af49b.0","response":{},"error":null,"crash":"","drain":true}"#, |client| {
+example!(package_reply_1, "package", "Reply", r#"{"ticket":"meeting-rooms.1.53f955076a9af49b.0","drain":true}"#, |client| {
     let reply = client.call(package::ReplyRequest::default()
         .ticket("meeting-rooms.1.53f955076a9af49b.0".into())
         .drain(true)).await?;
@@ -2504,7 +2451,7 @@ example!(package_workers_1, "package", "Workers", r#"{"name":"meeting-rooms"}"#,
         .name("meeting-rooms".into())).await?;
 });
 
-example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase":true,"uppercase":true,"numbers":true,"special":false,"exclude_ambiguous":false,"exclude":"","symbols":"","words":0,"separator":"","count":0}"#, |client| {
+example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase":true,"uppercase":true,"numbers":true}"#, |client| {
     let reply = client.call(password::GenerateRequest {
         length: 16,
         lowercase: true,
@@ -2514,7 +2461,7 @@ example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase
     }).await?;
 });
 
-example!(password_generate_2, "password", "Generate", r#"{"length":0,"lowercase":false,"uppercase":false,"numbers":false,"special":false,"exclude_ambiguous":false,"exclude":"","symbols":"","words":6,"separator":"","count":0}"#, |client| {
+example!(password_generate_2, "password", "Generate", r#"{"words":6}"#, |client| {
     let reply = client.call(password::GenerateRequest {
         words: 6,
         ..Default::default()
@@ -2532,24 +2479,24 @@ example!(ping_ip_1, "ping", "Ip", r#"{"address":"example.com"}"#, |client| {
         .address("example.com".into())).await?;
 });
 
-example!(ping_tcp_1, "ping", "Tcp", r#"{"address":"example.com:80","data":""}"#, |client| {
+example!(ping_tcp_1, "ping", "Tcp", r#"{"address":"example.com:80"}"#, |client| {
     let reply = client.call(ping::TcpRequest::default()
         .address("example.com:80".into())).await?;
 });
 
-example!(ping_url_1, "ping", "Url", r#"{"address":"example.com","method":""}"#, |client| {
+example!(ping_url_1, "ping", "Url", r#"{"address":"example.com"}"#, |client| {
     let reply = client.call(ping::UrlRequest::default()
         .address("example.com".into())).await?;
 });
 
-example!(place_nearby_1, "place", "Nearby", r#"{"location":"43.7307,7.4170","radius":100,"keyword":"","name":"","open_now":false,"type":"supermarket"}"#, |client| {
+example!(place_nearby_1, "place", "Nearby", r#"{"location":"43.7307,7.4170","radius":100,"type":"supermarket"}"#, |client| {
     let reply = client.call(place::NearbyRequest::default()
         .location("43.7307,7.4170".into())
         .radius(100)
         .r#type("supermarket".into())).await?;
 });
 
-example!(place_search_1, "place", "Search", r#"{"query":"Carrefour, Fontvieille","location":"","radius":0,"open_now":false,"type":""}"#, |client| {
+example!(place_search_1, "place", "Search", r#"{"query":"Carrefour, Fontvieille"}"#, |client| {
     let reply = client.call(place::SearchRequest::default()
         .query("Carrefour, Fontvieille".into())).await?;
 });
@@ -2568,26 +2515,26 @@ example!(postcode_validate_1, "postcode", "Validate", r#"{"postcode":"SW1A 2AA"}
         .postcode("SW1A 2AA".into())).await?;
 });
 
-example!(prayer_times_1, "prayer", "Times", r#"{"date":"2021-09-22","days":0,"location":"","latitude":51.5073509,"longitude":-0.1277583,"method":"","asr":""}"#, |client| {
+example!(prayer_times_1, "prayer", "Times", r#"{"date":"2021-09-22","latitude":51.5073509,"longitude":-0.1277583}"#, |client| {
     let reply = client.call(prayer::TimesRequest::default()
         .date("2021-09-22".into())
         .latitude(51.5073509)
         .longitude(-0.1277583)).await?;
 });
 
-example!(price_add_1, "price", "Add", r#"{"name":"Coffee","price":3.2,"symbol":"","currency":"USD","source":"","author":"","price_text":""}"#, |client| {
+example!(price_add_1, "price", "Add", r#"{"name":"Coffee","price":3.2,"currency":"USD"}"#, |client| {
     let reply = client.call(price::AddRequest::default()
         .name("Coffee".into())
         .price(3.2)
         .currency("USD".into())).await?;
 });
 
-example!(price_get_1, "price", "Get", r#"{"name":"","symbol":"BTC","currency":""}"#, |client| {
+example!(price_get_1, "price", "Get", r#"{"symbol":"BTC"}"#, |client| {
     let reply = client.call(price::GetRequest::default()
         .symbol("BTC".into())).await?;
 });
 
-example!(price_list_1, "price", "List", r#"{"currency":"","limit":2,"offset":0}"#, |client| {
+example!(price_list_1, "price", "List", r#"{"limit":2}"#, |client| {
     let reply = client.call(price::ListRequest::default().limit(2)).await?;
 });
 
@@ -2602,12 +2549,12 @@ example!(price_report_1, "price", "Report", r#"{"name":"Coffee","symbol":"COFFEE
         .comment("It costs 3.40 now.".into())).await?;
 });
 
-example!(price_history_1, "price", "History", r#"{"symbol":"COFFEE","currency":""}"#, |client| {
+example!(price_history_1, "price", "History", r#"{"symbol":"COFFEE"}"#, |client| {
     let reply = client.call(price::HistoryRequest::default()
         .symbol("COFFEE".into())).await?;
 });
 
-example!(price_delete_1, "price", "Delete", r#"{"symbol":"COFFEE","currency":""}"#, |client| {
+example!(price_delete_1, "price", "Delete", r#"{"symbol":"COFFEE"}"#, |client| {
     let reply = client.call(price::DeleteRequest::default()
         .symbol("COFFEE".into())).await?;
 });
@@ -2616,7 +2563,7 @@ example!(price_reports_1, "price", "Reports", r#"{}"#, |client| {
     let reply = client.call(price::ReportsRequest::default()).await?;
 });
 
-example!(qr_generate_1, "qr", "Generate", r#"{"text":"https://example.com","size":300,"format":"png","inline":false,"level":"M","color":"","background":"","margin":0,"logo":"","dynamic":false,"wifi":null,"contact":null,"event":null,"payment":null}"#, |client| {
+example!(qr_generate_1, "qr", "Generate", r#"{"text":"https://example.com","size":300}"#, |client| {
     let reply = client.call(qr::GenerateRequest {
         text: "https://example.com".into(),
         size: 300,
@@ -2624,7 +2571,7 @@ example!(qr_generate_1, "qr", "Generate", r#"{"text":"https://example.com","size
     }).await?;
 });
 
-example!(qr_codes_1, "qr", "Codes", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(qr_codes_1, "qr", "Codes", r#"{}"#, |client| {
     let reply = client.call(qr::CodesRequest::default()).await?;
 });
 
@@ -2634,15 +2581,15 @@ example!(qr_delete_1, "qr", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25
     }).await?;
 });
 
-example!(quran_chapters_1, "quran", "Chapters", r#"{"language":""}"#, |client| {
+example!(quran_chapters_1, "quran", "Chapters", r#"{}"#, |client| {
     let reply = client.call(quran::ChaptersRequest::default()).await?;
 });
 
-example!(quran_summary_1, "quran", "Summary", r#"{"chapter":1,"language":""}"#, |client| {
+example!(quran_summary_1, "quran", "Summary", r#"{"chapter":1}"#, |client| {
     let reply = client.call(quran::SummaryRequest::default().chapter(1)).await?;
 });
 
-example!(quran_verses_1, "quran", "Verses", r#"{"chapter":112,"language":"","words":false,"interpret":false,"translate":true,"page":2,"limit":1}"#, |client| {
+example!(quran_verses_1, "quran", "Verses", r#"{"chapter":112,"translate":true,"page":2,"limit":1}"#, |client| {
     let reply = client.call(quran::VersesRequest::default()
         .chapter(112)
         .translate(true)
@@ -2650,7 +2597,7 @@ example!(quran_verses_1, "quran", "Verses", r#"{"chapter":112,"language":"","wor
         .limit(1)).await?;
 });
 
-example!(quran_search_1, "quran", "Search", r#"{"query":"الصمد","language":"","limit":0,"page":0}"#, |client| {
+example!(quran_search_1, "quran", "Search", r#"{"query":"الصمد"}"#, |client| {
     let reply = client.call(quran::SearchRequest::default()
         .query("الصمد".into())).await?;
 });
@@ -2665,7 +2612,7 @@ example!(routing_route_1, "routing", "Route", r#"{"origin":{"latitude":43.73113,
             .longitude(Some(7.42)))).await?;
 });
 
-example!(routing_eta_1, "routing", "Eta", r#"{"origin":{"latitude":43.73113,"longitude":7.41944},"destination":{"latitude":43.73113,"longitude":7.42},"type":"","speed":0.0}"#, |client| {
+example!(routing_eta_1, "routing", "Eta", r#"{"origin":{"latitude":43.73113,"longitude":7.41944},"destination":{"latitude":43.73113,"longitude":7.42}}"#, |client| {
     let reply = client.call(routing::EtaRequest::default()
         .origin(routing::Point::default()
             .latitude(Some(43.73113))
@@ -2697,16 +2644,16 @@ example!(rss_remove_1, "rss", "Remove", r#"{"name":"blog"}"#, |client| {
         .name("blog".into())).await?;
 });
 
-example!(rss_feed_1, "rss", "Feed", r#"{"name":"blog","limit":0,"offset":0,"category":""}"#, |client| {
+example!(rss_feed_1, "rss", "Feed", r#"{"name":"blog"}"#, |client| {
     let reply = client.call(rss::FeedRequest::default()
         .name("blog".into())).await?;
 });
 
-example!(rss_list_1, "rss", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(rss_list_1, "rss", "List", r#"{}"#, |client| {
     let reply = client.call(rss::ListRequest::default()).await?;
 });
 
-example!(search_index_1, "search", "Index", r#"{"index":"customers","data":{"name":"John Doe"},"id":"1","replace":false}"#, |client| {
+example!(search_index_1, "search", "Index", r#"{"index":"customers","data":{"name":"John Doe"},"id":"1"}"#, |client| {
     let reply = client.call(search::IndexRequest {
         index: "customers".into(),
         data: [("name".into(), wire::Json(serde_json::json!("John Doe")))].into(),
@@ -2722,30 +2669,26 @@ example!(search_delete_1, "search", "Delete", r#"{"id":"1","index":"customers"}"
     }).await?;
 });
 
-example!(search_search_1, "search", "Search", r#"{"index":"customers","query":"name == 'john'","limit":0,"cursor":"","sort":"","order":"","facets":[],"highlight":["name"]}"#, |client| {
-    let reply = client.call(search::SearchRequest {
-        index: "customers".into(),
-        query: "name == 'john'".into(),
-        highlight: vec!["name".into()],
-        ..Default::default()
-    }).await?;
+example!(search_search_1, "search", "Search", r#"{"index":"customers","query":"name == 'john'","highlight":["name"]}"#, |client| {
+    let reply = client.call(search::SearchRequest::default()
+        .index("customers".into())
+        .query("name == 'john'".into())
+        .highlight(vec!["name".into()])).await?;
 });
 
-example!(search_search_2, "search", "Search", r#"{"index":"customers","query":"","limit":0,"cursor":"","sort":"","order":"","facets":[],"highlight":[],"text":"Jöhn?","fields":[],"params":{}}"#, |client| {
-    let reply = client.call(search::SearchV2Request::default()
+example!(search_search_2, "search", "Search", r#"{"index":"customers","text":"Jöhn?"}"#, |client| {
+    let reply = client.call(search::SearchRequest::default()
         .index("customers".into())
         .text("Jöhn?".into())).await?;
 });
 
-example!(search_createindex_1, "search", "CreateIndex", r#"{"index":"customers","fields":[]}"#, |client| {
-    let reply = client.call(search::CreateIndexRequest {
-        index: "customers".into(),
-        ..Default::default()
-    }).await?;
+example!(search_createindex_1, "search", "CreateIndex", r#"{"index":"customers"}"#, |client| {
+    let reply = client.call(search::CreateIndexRequest::default()
+        .index("customers".into())).await?;
 });
 
-example!(search_createindex_2, "search", "CreateIndex", r#"{"index":"articles","fields":[],"language":"english"}"#, |client| {
-    let reply = client.call(search::CreateIndexV2Request::default()
+example!(search_createindex_2, "search", "CreateIndex", r#"{"index":"articles","language":"english"}"#, |client| {
+    let reply = client.call(search::CreateIndexRequest::default()
         .index("articles".into())
         .language("english".into())).await?;
 });
@@ -2756,7 +2699,7 @@ example!(search_deleteindex_1, "search", "DeleteIndex", r#"{"index":"customers"}
     }).await?;
 });
 
-example!(search_indexmany_1, "search", "IndexMany", r#"{"index":"customers","records":[{"id":"2","data":{"name":"Jane Doe"}},{"id":"3","data":{"name":"Mary Roe"}}],"replace":false}"#, |client| {
+example!(search_indexmany_1, "search", "IndexMany", r#"{"index":"customers","records":[{"id":"2","data":{"name":"Jane Doe"}},{"id":"3","data":{"name":"Mary Roe"}}]}"#, |client| {
     let reply = client.call(search::IndexManyRequest {
         index: "customers".into(),
         records: vec![
@@ -2777,7 +2720,7 @@ example!(search_indexmany_1, "search", "IndexMany", r#"{"index":"customers","rec
     }).await?;
 });
 
-example!(search_listindexes_1, "search", "ListIndexes", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(search_listindexes_1, "search", "ListIndexes", r#"{}"#, |client| {
     let reply = client.call(search::ListIndexesRequest::default()).await?;
 });
 
@@ -2810,14 +2753,14 @@ example!(secret_get_1, "secret", "Get", r#"{"key":"smtp","path":"login/password"
     }).await?;
 });
 
-example!(secret_get_2, "secret", "Get", r#"{"key":"smtp","path":""}"#, |client| {
+example!(secret_get_2, "secret", "Get", r#"{"key":"smtp"}"#, |client| {
     let reply = client.call(secret::GetRequest {
         key: "smtp".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(secret_set_1, "secret", "Set", r#"{"key":"github/token","path":"","value":"ghp_16C7e42F292c","ttl":0,"if_version":0,"if_absent":false}"#, |client| {
+example!(secret_set_1, "secret", "Set", r#"{"key":"github/token","value":"ghp_16C7e42F292c"}"#, |client| {
     let reply = client.call(secret::SetRequest {
         key: "github/token".into(),
         value: "ghp_16C7e42F292c".into(),
@@ -2825,7 +2768,7 @@ example!(secret_set_1, "secret", "Set", r#"{"key":"github/token","path":"","valu
     }).await?;
 });
 
-example!(secret_set_2, "secret", "Set", r#"{"key":"smtp","path":"","value":"{\"host\":\"mx.example.com\",\"login\":{\"user\":\"ada\",\"password\":\"s3cret\"}}","ttl":86400,"if_version":0,"if_absent":false}"#, |client| {
+example!(secret_set_2, "secret", "Set", r#"{"key":"smtp","value":"{\"host\":\"mx.example.com\",\"login\":{\"user\":\"ada\",\"password\":\"s3cret\"}}","ttl":86400}"#, |client| {
     let reply = client.call(secret::SetRequest {
         key: "smtp".into(),
         value: "{\"host\":\"mx.example.com\",\"login\":{\"user\":\"ada\",\"password\":\"s3cret\"}}".into(),
@@ -2834,7 +2777,7 @@ example!(secret_set_2, "secret", "Set", r#"{"key":"smtp","path":"","value":"{\"h
     }).await?;
 });
 
-example!(secret_set_3, "secret", "Set", r#"{"key":"smtp","path":"login/password","value":"n3w","ttl":0,"if_version":1,"if_absent":false}"#, |client| {
+example!(secret_set_3, "secret", "Set", r#"{"key":"smtp","path":"login/password","value":"n3w","if_version":1}"#, |client| {
     let reply = client.call(secret::SetRequest {
         key: "smtp".into(),
         path: "login/password".into(),
@@ -2851,25 +2794,25 @@ example!(secret_delete_1, "secret", "Delete", r#"{"key":"smtp","path":"login/pas
     }).await?;
 });
 
-example!(secret_delete_2, "secret", "Delete", r#"{"key":"smtp","path":""}"#, |client| {
+example!(secret_delete_2, "secret", "Delete", r#"{"key":"smtp"}"#, |client| {
     let reply = client.call(secret::DeleteRequest {
         key: "smtp".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(secret_list_1, "secret", "List", r#"{"prefix":"","limit":0,"cursor":""}"#, |client| {
+example!(secret_list_1, "secret", "List", r#"{}"#, |client| {
     let reply = client.call(secret::ListRequest::default()).await?;
 });
 
-example!(sentiment_analyze_1, "sentiment", "Analyze", r#"{"text":"this is amazing","lang":"","explain":false}"#, |client| {
+example!(sentiment_analyze_1, "sentiment", "Analyze", r#"{"text":"this is amazing"}"#, |client| {
     let reply = client.call(sentiment::AnalyzeRequest {
         text: "this is amazing".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(sentiment_batch_1, "sentiment", "Batch", r#"{"texts":["this is amazing","this is a table"],"lang":""}"#, |client| {
+example!(sentiment_batch_1, "sentiment", "Batch", r#"{"texts":["this is amazing","this is a table"]}"#, |client| {
     let reply = client.call(sentiment::BatchRequest {
         texts: vec!["this is amazing".into(), "this is a table".into()],
         ..Default::default()
@@ -2893,7 +2836,7 @@ example!(sms_outbox_1, "sms", "Outbox", r#"{"to":"+447700900123"}"#, |client| {
         .to("+447700900123".into())).await?;
 });
 
-example!(space_create_1, "space", "Create", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"public","content_type":"","metadata":{},"ttl":0}"#, |client| {
+example!(space_create_1, "space", "Create", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"public"}"#, |client| {
     let reply = client.call(space::CreateRequest {
         object: wire::Bytes(b"Hello".to_vec()),
         name: "docs/hello.txt".into(),
@@ -2902,7 +2845,7 @@ example!(space_create_1, "space", "Create", r#"{"object":"SGVsbG8=","name":"docs
     }).await?;
 });
 
-example!(space_update_1, "space", "Update", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"","content_type":"","metadata":{},"ttl":0,"if_match":""}"#, |client| {
+example!(space_update_1, "space", "Update", r#"{"object":"SGVsbG8=","name":"docs/hello.txt"}"#, |client| {
     let reply = client.call(space::UpdateRequest {
         object: wire::Bytes(b"Hello".to_vec()),
         name: "docs/hello.txt".into(),
@@ -2910,14 +2853,14 @@ example!(space_update_1, "space", "Update", r#"{"object":"SGVsbG8=","name":"docs
     }).await?;
 });
 
-example!(space_delete_1, "space", "Delete", r#"{"name":"docs/hello.txt","if_match":""}"#, |client| {
+example!(space_delete_1, "space", "Delete", r#"{"name":"docs/hello.txt"}"#, |client| {
     let reply = client.call(space::DeleteRequest {
         name: "docs/hello.txt".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(space_list_1, "space", "List", r#"{"prefix":"","delimiter":"/","limit":0,"cursor":""}"#, |client| {
+example!(space_list_1, "space", "List", r#"{"delimiter":"/"}"#, |client| {
     let reply = client.call(space::ListRequest {
         delimiter: "/".into(),
         ..Default::default()
@@ -2936,21 +2879,21 @@ example!(space_read_1, "space", "Read", r#"{"name":"docs/hello.txt"}"#, |client|
     }).await?;
 });
 
-example!(space_download_1, "space", "Download", r#"{"name":"docs/hello.txt","expires_in":0}"#, |client| {
+example!(space_download_1, "space", "Download", r#"{"name":"docs/hello.txt"}"#, |client| {
     let reply = client.call(space::DownloadRequest {
         name: "docs/hello.txt".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(space_upload_1, "space", "Upload", r#"{"name":"film.mp4","visibility":"","content_type":"","metadata":{},"ttl":0,"expires_in":0,"max_bytes":0}"#, |client| {
+example!(space_upload_1, "space", "Upload", r#"{"name":"film.mp4"}"#, |client| {
     let reply = client.call(space::UploadRequest {
         name: "film.mp4".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(space_copy_1, "space", "Copy", r#"{"name":"docs/hello.txt","to":"a.txt","visibility":""}"#, |client| {
+example!(space_copy_1, "space", "Copy", r#"{"name":"docs/hello.txt","to":"a.txt"}"#, |client| {
     let reply = client.call(space::CopyRequest {
         name: "docs/hello.txt".into(),
         to: "a.txt".into(),
@@ -2958,7 +2901,7 @@ example!(space_copy_1, "space", "Copy", r#"{"name":"docs/hello.txt","to":"a.txt"
     }).await?;
 });
 
-example!(space_move_1, "space", "Move", r#"{"name":"a.txt","to":"b.txt","visibility":""}"#, |client| {
+example!(space_move_1, "space", "Move", r#"{"name":"a.txt","to":"b.txt"}"#, |client| {
     let reply = client.call(space::MoveRequest {
         name: "a.txt".into(),
         to: "b.txt".into(),
@@ -2972,7 +2915,7 @@ example!(space_deletemany_1, "space", "DeleteMany", r#"{"names":["b.txt","film.m
     }).await?;
 });
 
-example!(space_setrules_1, "space", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner","max_bytes":0}]}"#, |client| {
+example!(space_setrules_1, "space", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner"}]}"#, |client| {
     let reply = client.call(space::SetRulesRequest::default()
         .rules(vec![
             space::Rule::default()
@@ -2986,7 +2929,7 @@ example!(space_readrules_1, "space", "ReadRules", r#"{}"#, |client| {
     let reply = client.call(space::ReadRulesRequest::default()).await?;
 });
 
-example!(spam_classify_1, "spam", "Classify", r#"{"email_body":"","to":"","from":"ada@example.com","subject":"Welcome","text_body":"Hi there","html_body":"","threshold":0.0}"#, |client| {
+example!(spam_classify_1, "spam", "Classify", r#"{"from":"ada@example.com","subject":"Welcome","text_body":"Hi there"}"#, |client| {
     let reply = client.call(spam::ClassifyRequest {
         from: "ada@example.com".into(),
         subject: "Welcome".into(),
@@ -2995,14 +2938,14 @@ example!(spam_classify_1, "spam", "Classify", r#"{"email_body":"","to":"","from"
     }).await?;
 });
 
-example!(spam_batch_1, "spam", "Batch", r#"{"email_bodies":["From: bob@ads.example\nSubject: Hi\n\nBuy!"],"threshold":0.0}"#, |client| {
+example!(spam_batch_1, "spam", "Batch", r#"{"email_bodies":["From: bob@ads.example\nSubject: Hi\n\nBuy!"]}"#, |client| {
     let reply = client.call(spam::BatchRequest {
         email_bodies: vec!["From: bob@ads.example\nSubject: Hi\n\nBuy!".into()],
         ..Default::default()
     }).await?;
 });
 
-example!(spam_train_1, "spam", "Train", r#"{"is_spam":true,"email_body":"","subject":"","text_body":"Cheap watches","html_body":""}"#, |client| {
+example!(spam_train_1, "spam", "Train", r#"{"is_spam":true,"text_body":"Cheap watches"}"#, |client| {
     let reply = client.call(spam::TrainRequest {
         is_spam: true,
         text_body: "Cheap watches".into(),
@@ -3014,7 +2957,7 @@ example!(spam_forget_1, "spam", "Forget", r#"{}"#, |client| {
     let reply = client.call(spam::ForgetRequest {}).await?;
 });
 
-example!(spam_setlists_1, "spam", "SetLists", r#"{"allow":[],"block":["ads.example"]}"#, |client| {
+example!(spam_setlists_1, "spam", "SetLists", r#"{"block":["ads.example"]}"#, |client| {
     let reply = client.call(spam::SetListsRequest {
         block: vec!["ads.example".into()],
         ..Default::default()
@@ -3035,7 +2978,7 @@ example!(stock_price_1, "stock", "Price", r#"{"symbol":"AAPL"}"#, |client| {
         .symbol("AAPL".into())).await?;
 });
 
-example!(stock_history_1, "stock", "History", r#"{"stock":"AAPL","date":"2020-10-01","symbol":""}"#, |client| {
+example!(stock_history_1, "stock", "History", r#"{"stock":"AAPL","date":"2020-10-01"}"#, |client| {
     let reply = client.call(stock::HistoryRequest::default()
         .stock("AAPL".into())
         .date("2020-10-01".into())).await?;
@@ -3055,14 +2998,14 @@ example!(stream_sendmessage_1, "stream", "SendMessage", r#"{"channel":"general",
     }).await?;
 });
 
-example!(stream_listmessages_1, "stream", "ListMessages", r#"{"channel":"general","limit":0}"#, |client| {
+example!(stream_listmessages_1, "stream", "ListMessages", r#"{"channel":"general"}"#, |client| {
     let reply = client.call(stream::ListMessagesRequest {
         channel: "general".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(stream_listchannels_1, "stream", "ListChannels", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(stream_listchannels_1, "stream", "ListChannels", r#"{}"#, |client| {
     let reply = client.call(stream::ListChannelsRequest::default()).await?;
 });
 
@@ -3089,30 +3032,30 @@ example!(stream_deletechannel_1, "stream", "DeleteChannel", r#"{"name":"general"
     }).await?;
 });
 
-example!(sunnah_collections_1, "sunnah", "Collections", r#"{"page":0,"limit":1}"#, |client| {
+example!(sunnah_collections_1, "sunnah", "Collections", r#"{"limit":1}"#, |client| {
     let reply = client.call(sunnah::CollectionsRequest::default()
         .limit(1)).await?;
 });
 
-example!(sunnah_books_1, "sunnah", "Books", r#"{"collection":"bukhari","page":0,"limit":1}"#, |client| {
+example!(sunnah_books_1, "sunnah", "Books", r#"{"collection":"bukhari","limit":1}"#, |client| {
     let reply = client.call(sunnah::BooksRequest::default()
         .collection("bukhari".into())
         .limit(1)).await?;
 });
 
-example!(sunnah_chapters_1, "sunnah", "Chapters", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"book_key":""}"#, |client| {
+example!(sunnah_chapters_1, "sunnah", "Chapters", r#"{"collection":"bukhari","limit":1}"#, |client| {
     let reply = client.call(sunnah::ChaptersRequest::default()
         .collection("bukhari".into())
         .limit(1)).await?;
 });
 
-example!(sunnah_hadiths_1, "sunnah", "Hadiths", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"markup":false,"book_key":""}"#, |client| {
+example!(sunnah_hadiths_1, "sunnah", "Hadiths", r#"{"collection":"bukhari","limit":1}"#, |client| {
     let reply = client.call(sunnah::HadithsRequest::default()
         .collection("bukhari".into())
         .limit(1)).await?;
 });
 
-example!(thumbnail_screenshot_1, "thumbnail", "Screenshot", r#"{"url":"https://example.com","width":600,"height":600,"wait":0}"#, |client| {
+example!(thumbnail_screenshot_1, "thumbnail", "Screenshot", r#"{"url":"https://example.com","width":600,"height":600}"#, |client| {
     let reply = client.call(thumbnail::ScreenshotRequest::default()
         .url("https://example.com".into())
         .width(600)
@@ -3120,61 +3063,38 @@ example!(thumbnail_screenshot_1, "thumbnail", "Screenshot", r#"{"url":"https://e
 });
 
 example!(time_now_1, "time", "Now", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::NowRequest {
-        location: "London".into(),
-        at: "2021-09-13T14:35:44.144293723Z".into(),
-    }).await?;
-});
-
-example!(time_now_2, "time", "Now", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::NowV2Request::default()
+    let reply = client.call(time::NowRequest::default()
         .location("London".into())
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
-example!(time_now_3, "time", "Now", r#"{"location":"10 Downing Street, London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::NowV3Request::default()
+example!(time_now_2, "time", "Now", r#"{"location":"10 Downing Street, London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::NowRequest::default()
         .location("10 Downing Street, London".into())
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
 example!(time_zone_1, "time", "Zone", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::ZoneRequest {
-        location: "London".into(),
-        at: "2021-09-13T14:35:44.144293723Z".into(),
-    }).await?;
-});
-
-example!(time_zone_2, "time", "Zone", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::ZoneV2Request::default()
+    let reply = client.call(time::ZoneRequest::default()
         .location("London".into())
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
-example!(time_zone_3, "time", "Zone", r#"{"location":"London UK","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::ZoneV3Request::default()
+example!(time_zone_2, "time", "Zone", r#"{"location":"London UK","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::ZoneRequest::default()
         .location("London UK".into())
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
-example!(time_convert_1, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"New York","to":"Asia/Kolkata","pick":""}"#, |client| {
-    let reply = client.call(time::ConvertRequest {
-        time: "2026-07-01 12:00".into(),
-        from: "New York".into(),
-        to: "Asia/Kolkata".into(),
-        ..Default::default()
-    }).await?;
-});
-
-example!(time_convert_2, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"New York","to":"Mumbai","pick":""}"#, |client| {
-    let reply = client.call(time::ConvertV2Request::default()
+example!(time_convert_1, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"New York","to":"Asia/Kolkata"}"#, |client| {
+    let reply = client.call(time::ConvertRequest::default()
         .time("2026-07-01 12:00".into())
         .from("New York".into())
-        .to("Mumbai".into())).await?;
+        .to("Asia/Kolkata".into())).await?;
 });
 
-example!(time_convert_3, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"Maine","to":"India","pick":""}"#, |client| {
-    let reply = client.call(time::ConvertV3Request::default()
+example!(time_convert_2, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"Maine","to":"India"}"#, |client| {
+    let reply = client.call(time::ConvertRequest::default()
         .time("2026-07-01 12:00".into())
         .from("Maine".into())
         .to("India".into())).await?;
@@ -3188,32 +3108,25 @@ example!(time_list_1, "time", "List", r#"{"prefix":"america/new","at":"2026-07-0
 });
 
 example!(time_batch_1, "time", "Batch", r#"{"locations":["London","Narnia"],"at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::BatchRequest {
-        locations: vec!["London".into(), "Narnia".into()],
-        at: "2021-09-13T14:35:44.144293723Z".into(),
-    }).await?;
-});
-
-example!(time_batch_2, "time", "Batch", r#"{"locations":["London"],"at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::BatchV2Request::default()
-        .locations(vec!["London".into()])
+    let reply = client.call(time::BatchRequest::default()
+        .locations(vec!["London".into(), "Narnia".into()])
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
-example!(time_batch_3, "time", "Batch", r#"{"locations":["Londres"],"at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
-    let reply = client.call(time::BatchV3Request::default()
+example!(time_batch_2, "time", "Batch", r#"{"locations":["Londres"],"at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::BatchRequest::default()
         .locations(vec!["Londres".into()])
         .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
-example!(translate_text_1, "translate", "Text", r#"{"content":"The house is small.","source":"en","target":"es","format":"","model":""}"#, |client| {
+example!(translate_text_1, "translate", "Text", r#"{"content":"The house is small.","source":"en","target":"es"}"#, |client| {
     let reply = client.call(translate::TextRequest::default()
         .content("The house is small.".into())
         .source("en".into())
         .target("es".into())).await?;
 });
 
-example!(tunnel_send_1, "tunnel", "Send", r#"{"method":"","host":"","path":"","headers":{},"params":{},"body":"","url":"https://example.com","no_redirects":false}"#, |client| {
+example!(tunnel_send_1, "tunnel", "Send", r#"{"url":"https://example.com"}"#, |client| {
     let reply = client.call(tunnel::SendRequest::default()
         .url("https://example.com".into())).await?;
 });
@@ -3239,7 +3152,7 @@ example!(twitter_trends_1, "twitter", "Trends", r#"{}"#, |client| {
     let reply = client.call(twitter::TrendsRequest::default()).await?;
 });
 
-example!(url_create_1, "url", "Create", r#"{"id":"my-site","destinationURL":"https://mysite.com/this-is-a-rather-long-web-address","expiresAt":"1970-01-01T00:00:00Z","maxHits":0}"#, |client| {
+example!(url_create_1, "url", "Create", r#"{"id":"my-site","destinationURL":"https://mysite.com/this-is-a-rather-long-web-address"}"#, |client| {
     let reply = client.call(url::CreateRequest {
         id: "my-site".into(),
         destination_url: "https://mysite.com/this-is-a-rather-long-web-address".into(),
@@ -3253,14 +3166,14 @@ example!(url_shorten_1, "url", "Shorten", r#"{"destinationURL":"https://example.
     }).await?;
 });
 
-example!(url_resolve_1, "url", "Resolve", r#"{"id":"","shortURL":"http://localhost:8080/u/my-site"}"#, |client| {
+example!(url_resolve_1, "url", "Resolve", r#"{"shortURL":"http://localhost:8080/u/my-site"}"#, |client| {
     let reply = client.call(url::ResolveRequest {
         short_url: "http://localhost:8080/u/my-site".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(url_update_1, "url", "Update", r#"{"id":"","shortURL":"http://localhost:8080/u/my-site","destinationURL":"https://example.com/new"}"#, |client| {
+example!(url_update_1, "url", "Update", r#"{"shortURL":"http://localhost:8080/u/my-site","destinationURL":"https://example.com/new"}"#, |client| {
     let reply = client.call(url::UpdateRequest {
         short_url: "http://localhost:8080/u/my-site".into(),
         destination_url: "https://example.com/new".into(),
@@ -3268,18 +3181,18 @@ example!(url_update_1, "url", "Update", r#"{"id":"","shortURL":"http://localhost
     }).await?;
 });
 
-example!(url_delete_1, "url", "Delete", r#"{"id":"my-site","shortURL":""}"#, |client| {
+example!(url_delete_1, "url", "Delete", r#"{"id":"my-site"}"#, |client| {
     let reply = client.call(url::DeleteRequest {
         id: "my-site".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(url_list_1, "url", "List", r#"{"shortURL":"","limit":0,"cursor":""}"#, |client| {
+example!(url_list_1, "url", "List", r#"{}"#, |client| {
     let reply = client.call(url::ListRequest::default()).await?;
 });
 
-example!(user_create_1, "user", "Create", r#"{"id":"user-1","username":"joe","email":"joe@example.com","password":"Password1","profile":{},"password_hash":""}"#, |client| {
+example!(user_create_1, "user", "Create", r#"{"id":"user-1","username":"joe","email":"joe@example.com","password":"Password1"}"#, |client| {
     let reply = client.call(user::CreateRequest {
         id: "user-1".into(),
         username: "joe".into(),
@@ -3289,14 +3202,14 @@ example!(user_create_1, "user", "Create", r#"{"id":"user-1","username":"joe","em
     }).await?;
 });
 
-example!(user_read_1, "user", "Read", r#"{"id":"","username":"","email":"joe@example.com"}"#, |client| {
+example!(user_read_1, "user", "Read", r#"{"email":"joe@example.com"}"#, |client| {
     let reply = client.call(user::ReadRequest {
         email: "joe@example.com".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(user_update_1, "user", "Update", r#"{"id":"user-1","username":"","email":"joe+2@example.com","profile":{}}"#, |client| {
+example!(user_update_1, "user", "Update", r#"{"id":"user-1","email":"joe+2@example.com"}"#, |client| {
     let reply = client.call(user::UpdateRequest {
         id: "user-1".into(),
         email: "joe+2@example.com".into(),
@@ -3308,18 +3221,18 @@ example!(user_delete_1, "user", "Delete", r#"{"id":"user-1"}"#, |client| {
     let reply = client.call(user::DeleteRequest { id: "user-1".into() }).await?;
 });
 
-example!(user_list_1, "user", "List", r#"{"offset":0,"limit":0,"cursor":"","email_prefix":"","profile_key":""}"#, |client| {
+example!(user_list_1, "user", "List", r#"{}"#, |client| {
     let reply = client.call(user::ListRequest::default()).await?;
 });
 
-example!(user_suspend_1, "user", "Suspend", r#"{"user_id":"kim","lift":false}"#, |client| {
+example!(user_suspend_1, "user", "Suspend", r#"{"user_id":"kim"}"#, |client| {
     let reply = client.call(user::SuspendRequest {
         user_id: "kim".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(user_events_1, "user", "Events", r#"{"id":"","after":"0"}"#, |client| {
+example!(user_events_1, "user", "Events", r#"{"after":"0"}"#, |client| {
     let mut items = client.stream(user::EventsRequest {
         after: "0".into(),
         ..Default::default()
@@ -3338,7 +3251,7 @@ example!(user_updatepassword_1, "user", "UpdatePassword", r#"{"userId":"user-1",
     }).await?;
 });
 
-example!(user_login_1, "user", "Login", r#"{"username":"","email":"joe@example.com","password":"Password1","code":"","device":"","ip":""}"#, |client| {
+example!(user_login_1, "user", "Login", r#"{"email":"joe@example.com","password":"Password1"}"#, |client| {
     let reply = client.call(user::LoginRequest {
         email: "joe@example.com".into(),
         password: "Password1".into(),
@@ -3398,18 +3311,17 @@ example!(user_disabletotp_1, "user", "DisableTotp", r#"{"user_id":"user-1"}"#, |
 });
 
 example!(user_sendverificationemail_1, "user", "SendVerificationEmail", r#"{"email":"joe@example.com","subject":"Email verification","text_content":"Please verify your email: $micro_verification_link","redirect_url":"https://example.com/welcome","failure_redirect_url":"https://example.com/sorry","from_name":"Awesome Dot Com"}"#, |client| {
-    let reply = client.call(user::SendVerificationEmailRequest {
-        email: "joe@example.com".into(),
-        subject: "Email verification".into(),
-        text_content: "Please verify your email: $micro_verification_link".into(),
-        redirect_url: "https://example.com/welcome".into(),
-        failure_redirect_url: "https://example.com/sorry".into(),
-        from_name: "Awesome Dot Com".into(),
-    }).await?;
+    let reply = client.call(user::SendVerificationEmailRequest::default()
+        .email("joe@example.com".into())
+        .subject("Email verification".into())
+        .text_content("Please verify your email: $micro_verification_link".into())
+        .redirect_url("https://example.com/welcome".into())
+        .failure_redirect_url("https://example.com/sorry".into())
+        .from_name("Awesome Dot Com".into())).await?;
 });
 
-example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"email":"ada@example.com","subject":"","text_content":"","redirect_url":"","failure_redirect_url":"","from_name":""}"#, |client| {
-    let reply = client.call(user::SendVerificationEmailV2Request::default()
+example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"email":"ada@example.com"}"#, |client| {
+    let reply = client.call(user::SendVerificationEmailRequest::default()
         .email("ada@example.com".into())).await?;
 });
 
@@ -3419,18 +3331,16 @@ example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWG
     }).await?;
 });
 
-example!(user_sendpasswordresetemail_1, "user", "SendPasswordResetEmail", r#"{"email":"joe@example.com","subject":"Password reset","text_content":"Your code: $code","from_name":"Awesome Dot Com","expiration":0}"#, |client| {
-    let reply = client.call(user::SendPasswordResetEmailRequest {
-        email: "joe@example.com".into(),
-        subject: "Password reset".into(),
-        text_content: "Your code: $code".into(),
-        from_name: "Awesome Dot Com".into(),
-        ..Default::default()
-    }).await?;
+example!(user_sendpasswordresetemail_1, "user", "SendPasswordResetEmail", r#"{"email":"joe@example.com","subject":"Password reset","text_content":"Your code: $code","from_name":"Awesome Dot Com"}"#, |client| {
+    let reply = client.call(user::SendPasswordResetEmailRequest::default()
+        .email("joe@example.com".into())
+        .subject("Password reset".into())
+        .text_content("Your code: $code".into())
+        .from_name("Awesome Dot Com".into())).await?;
 });
 
-example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"email":"ada@example.com","subject":"","text_content":"","from_name":"","expiration":0}"#, |client| {
-    let reply = client.call(user::SendPasswordResetEmailV2Request::default()
+example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"email":"ada@example.com"}"#, |client| {
+    let reply = client.call(user::SendPasswordResetEmailRequest::default()
         .email("ada@example.com".into())).await?;
 });
 
@@ -3454,24 +3364,24 @@ example!(user_sendmagiclink_1, "user", "SendMagicLink", r#"{"email":"joe@example
     }).await?;
 });
 
-example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj","code":""}"#, |client| {
+example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj"}"#, |client| {
     let reply = client.call(user::VerifyTokenRequest {
         token: "633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
+example!(user_outbox_1, "user", "Outbox", r#"{}"#, |client| {
     let reply = client.call(user::OutboxRequest::default()).await?;
 });
 
-example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{},"guest_session":"","proof":""}"#, |client| {
+example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1"}"#, |client| {
     let reply = client.call(user::SignUpRequest::default()
         .email("ada@example.com".into())
         .password("Password1".into())).await?;
 });
 
-example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","password":"Password1","code":"","device":""}"#, |client| {
+example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","password":"Password1"}"#, |client| {
     let reply = client.call(user::SignInRequest::default()
         .email("ada@example.com".into())
         .password("Password1".into())).await?;
@@ -3482,14 +3392,14 @@ example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"7YNPe5IXWbd5gFnx3F
         .session_id("7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN".into())).await?;
 });
 
-example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
+example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link"}"#, |client| {
     let reply = client.call(user::SetMailTemplateRequest::default()
         .kind("verification".into())
         .subject("Welcome".into())
         .text_content("Verify your address: $micro_verification_link".into())).await?;
 });
 
-example!(user_setmailtemplate_2, "user", "SetMailTemplate", r#"{"kind":"password_reset","subject":"Your code","text_content":"Open https://example.com/reset#$code","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
+example!(user_setmailtemplate_2, "user", "SetMailTemplate", r#"{"kind":"password_reset","subject":"Your code","text_content":"Open https://example.com/reset#$code"}"#, |client| {
     let reply = client.call(user::SetMailTemplateRequest::default()
         .kind("password_reset".into())
         .subject("Your code".into())
@@ -3500,7 +3410,7 @@ example!(user_listmailtemplates_1, "user", "ListMailTemplates", r#"{}"#, |client
     let reply = client.call(user::ListMailTemplatesRequest::default()).await?;
 });
 
-example!(user_setoidcprovider_1, "user", "SetOidcProvider", r#"{"name":"example","issuer":"https://id.example.com","client_id":"photos","client_secret":"the-secret","redirect_urls":["https://photos.example.com/"],"profile":false,"preset":"","authorization_url":"","token_url":"","userinfo_url":"","scopes":[],"claims":{},"team_id":"","key_id":""}"#, |client| {
+example!(user_setoidcprovider_1, "user", "SetOidcProvider", r#"{"name":"example","issuer":"https://id.example.com","client_id":"photos","client_secret":"the-secret","redirect_urls":["https://photos.example.com/"]}"#, |client| {
     let reply = client.call(user::SetOidcProviderRequest::default()
         .name("example".into())
         .issuer("https://id.example.com".into())
@@ -3525,14 +3435,14 @@ example!(user_startoidc_1, "user", "StartOidc", r#"{"provider":"example","redire
         .code_challenge("4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4".into())).await?;
 });
 
-example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"the-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","totp_code":"","device":"","session_id":"","proof":""}"#, |client| {
+example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"the-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here"}"#, |client| {
     let reply = client.call(user::FinishOidcRequest::default()
         .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
         .code("the-code".into())
         .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())).await?;
 });
 
-example!(user_setsigninoptions_1, "user", "SetSignInOptions", r#"{"options":{"guests":true,"magic_link_urls":["https://photos.example.com/"],"linking":true,"self_deletion":false,"deletion_topic":"","session_seconds":0,"sliding_sessions":false,"edition":0,"refuse_common_passwords":null,"min_password_length":0,"forbidden_password_words":[],"growing_waits":null,"require_second_factor":false,"max_session_seconds":0,"before_sign_up":"","topic":""}}"#, |client| {
+example!(user_setsigninoptions_1, "user", "SetSignInOptions", r#"{"options":{"guests":true,"magic_link_urls":["https://photos.example.com/"],"linking":true}}"#, |client| {
     let reply = client.call(user::SetSignInOptionsRequest::default()
         .options(user::SignInOptions::default()
             .guests(true)
@@ -3544,17 +3454,17 @@ example!(user_getsigninoptions_1, "user", "GetSignInOptions", r#"{}"#, |client| 
     let reply = client.call(user::GetSignInOptionsRequest::default()).await?;
 });
 
-example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{"device":"","proof":""}"#, |client| {
+example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{}"#, |client| {
     let reply = client.call(user::SignInAsGuestRequest::default()).await?;
 });
 
-example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","redirect_url":"","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks","proof":""}"#, |client| {
+example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks"}"#, |client| {
     let reply = client.call(user::SendSignInLinkRequest::default()
         .email("lin@example.com".into())
         .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
 });
 
-example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4","totp_code":"","device":"","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks","keep_password":false,"password":"","remove_password":false,"proof":""}"#, |client| {
+example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks"}"#, |client| {
     let reply = client.call(user::SignInWithLinkRequest::default()
         .token("bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4".into())
         .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
@@ -3579,7 +3489,7 @@ example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"6c7065f
         .id("af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a".into())).await?;
 });
 
-example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@example.com","username":"","password_hash":"$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW","verified":true,"created":0,"suspended":false,"profile":{},"guest":false},{"id":"lin","email":"lin@example.com","username":"","password_hash":"","verified":false,"created":0,"suspended":false,"profile":{},"guest":false}],"skip_deleted":false}"#, |client| {
+example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@example.com","password_hash":"$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW","verified":true},{"id":"lin","email":"lin@example.com"}]}"#, |client| {
     let reply = client.call(user::ImportRequest::default()
         .users(vec![
             user::ImportedUser::default()
@@ -3609,7 +3519,7 @@ example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#
         .registration("lc60 ota".into())).await?;
 });
 
-example!(wallet_create_1, "wallet", "Create", r#"{"id":"holiday","name":"Holiday","description":"For the beach","currency":"EUR","overdraft_limit":0}"#, |client| {
+example!(wallet_create_1, "wallet", "Create", r#"{"id":"holiday","name":"Holiday","description":"For the beach","currency":"EUR"}"#, |client| {
     let reply = client.call(wallet::CreateRequest {
         id: "holiday".into(),
         name: "Holiday".into(),
@@ -3629,7 +3539,7 @@ example!(wallet_balance_1, "wallet", "Balance", r#"{"id":"holiday"}"#, |client| 
     }).await?;
 });
 
-example!(wallet_credit_1, "wallet", "Credit", r#"{"id":"holiday","amount":10,"reference":"saved","visible":false,"idempotency_key":"","metadata":{}}"#, |client| {
+example!(wallet_credit_1, "wallet", "Credit", r#"{"id":"holiday","amount":10,"reference":"saved"}"#, |client| {
     let reply = client.call(wallet::CreditRequest {
         id: "holiday".into(),
         amount: 10,
@@ -3638,7 +3548,7 @@ example!(wallet_credit_1, "wallet", "Credit", r#"{"id":"holiday","amount":10,"re
     }).await?;
 });
 
-example!(wallet_debit_1, "wallet", "Debit", r#"{"id":"holiday","amount":4,"reference":"sun cream","visible":false,"idempotency_key":"","metadata":{}}"#, |client| {
+example!(wallet_debit_1, "wallet", "Debit", r#"{"id":"holiday","amount":4,"reference":"sun cream"}"#, |client| {
     let reply = client.call(wallet::DebitRequest {
         id: "holiday".into(),
         amount: 4,
@@ -3647,7 +3557,7 @@ example!(wallet_debit_1, "wallet", "Debit", r#"{"id":"holiday","amount":4,"refer
     }).await?;
 });
 
-example!(wallet_transfer_1, "wallet", "Transfer", r#"{"from_id":"holiday","to_id":"default","amount":2,"reference":"left over","visible":false,"idempotency_key":""}"#, |client| {
+example!(wallet_transfer_1, "wallet", "Transfer", r#"{"from_id":"holiday","to_id":"default","amount":2,"reference":"left over"}"#, |client| {
     let reply = client.call(wallet::TransferRequest {
         from_id: "holiday".into(),
         to_id: "default".into(),
@@ -3657,14 +3567,14 @@ example!(wallet_transfer_1, "wallet", "Transfer", r#"{"from_id":"holiday","to_id
     }).await?;
 });
 
-example!(wallet_transactions_1, "wallet", "Transactions", r#"{"id":"holiday","limit":0,"cursor":"","from":"1970-01-01T00:00:00Z","to":"1970-01-01T00:00:00Z","reference":"","include_hidden":false}"#, |client| {
+example!(wallet_transactions_1, "wallet", "Transactions", r#"{"id":"holiday"}"#, |client| {
     let reply = client.call(wallet::TransactionsRequest {
         id: "holiday".into(),
         ..Default::default()
     }).await?;
 });
 
-example!(wallet_list_1, "wallet", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(wallet_list_1, "wallet", "List", r#"{}"#, |client| {
     let reply = client.call(wallet::ListRequest::default()).await?;
 });
 
@@ -3674,7 +3584,7 @@ example!(wallet_delete_1, "wallet", "Delete", r#"{"id":"holiday"}"#, |client| {
     }).await?;
 });
 
-example!(wallet_authorize_1, "wallet", "Authorize", r#"{"id":"holiday","amount":5,"reference":"hotel","visible":false,"ttl":0,"idempotency_key":"","metadata":{}}"#, |client| {
+example!(wallet_authorize_1, "wallet", "Authorize", r#"{"id":"holiday","amount":5,"reference":"hotel"}"#, |client| {
     let reply = client.call(wallet::AuthorizeRequest {
         id: "holiday".into(),
         amount: 5,
@@ -3683,7 +3593,7 @@ example!(wallet_authorize_1, "wallet", "Authorize", r#"{"id":"holiday","amount":
     }).await?;
 });
 
-example!(wallet_authorize_2, "wallet", "Authorize", r#"{"id":"holiday","amount":2,"reference":"boat","visible":false,"ttl":0,"idempotency_key":"","metadata":{}}"#, |client| {
+example!(wallet_authorize_2, "wallet", "Authorize", r#"{"id":"holiday","amount":2,"reference":"boat"}"#, |client| {
     let reply = client.call(wallet::AuthorizeRequest {
         id: "holiday".into(),
         amount: 2,
@@ -3692,7 +3602,7 @@ example!(wallet_authorize_2, "wallet", "Authorize", r#"{"id":"holiday","amount":
     }).await?;
 });
 
-example!(wallet_capture_1, "wallet", "Capture", r#"{"id":"holiday","hold_id":"ebc3ae44-95d3-4281-ab3a-46b6996bff84","amount":3,"idempotency_key":""}"#, |client| {
+example!(wallet_capture_1, "wallet", "Capture", r#"{"id":"holiday","hold_id":"ebc3ae44-95d3-4281-ab3a-46b6996bff84","amount":3}"#, |client| {
     let reply = client.call(wallet::CaptureRequest {
         id: "holiday".into(),
         hold_id: "ebc3ae44-95d3-4281-ab3a-46b6996bff84".into(),
@@ -3712,7 +3622,7 @@ example!(wallet_holds_1, "wallet", "Holds", r#"{"id":"holiday"}"#, |client| {
     let reply = client.call(wallet::HoldsRequest { id: "holiday".into() }).await?;
 });
 
-example!(wallet_statement_1, "wallet", "Statement", r#"{"id":"holiday","from":"1970-01-01T00:00:00Z","to":"1970-01-01T00:00:00Z","period":"whole"}"#, |client| {
+example!(wallet_statement_1, "wallet", "Statement", r#"{"id":"holiday"}"#, |client| {
     let reply = client.call(wallet::StatementRequest {
         id: "holiday".into(),
         ..Default::default()
@@ -3730,7 +3640,7 @@ example!(weather_forecast_1, "weather", "Forecast", r#"{"location":"London","day
         .days(1)).await?;
 });
 
-example!(wordle_guess_1, "wordle", "Guess", r#"{"player":"ada","word":"noise","hard":false,"date":"","challenge":""}"#, |client| {
+example!(wordle_guess_1, "wordle", "Guess", r#"{"player":"ada","word":"noise"}"#, |client| {
     let reply = client.call(wordle::GuessRequest {
         player: "ada".into(),
         word: "noise".into(),
@@ -3738,7 +3648,7 @@ example!(wordle_guess_1, "wordle", "Guess", r#"{"player":"ada","word":"noise","h
     }).await?;
 });
 
-example!(wordle_guess_2, "wordle", "Guess", r#"{"player":"ada","word":"plead","hard":false,"date":"","challenge":""}"#, |client| {
+example!(wordle_guess_2, "wordle", "Guess", r#"{"player":"ada","word":"plead"}"#, |client| {
     let reply = client.call(wordle::GuessRequest {
         player: "ada".into(),
         word: "plead".into(),
@@ -3750,7 +3660,7 @@ example!(wordle_next_1, "wordle", "Next", r#"{}"#, |client| {
     let reply = client.call(wordle::NextRequest {}).await?;
 });
 
-example!(wordle_state_1, "wordle", "State", r#"{"player":"ada","date":"","challenge":""}"#, |client| {
+example!(wordle_state_1, "wordle", "State", r#"{"player":"ada"}"#, |client| {
     let reply = client.call(wordle::StateRequest {
         player: "ada".into(),
         ..Default::default()
@@ -3761,7 +3671,7 @@ example!(wordle_stats_1, "wordle", "Stats", r#"{"player":"ada"}"#, |client| {
     let reply = client.call(wordle::StatsRequest { player: "ada".into() }).await?;
 });
 
-example!(wordle_leaderboard_1, "wordle", "Leaderboard", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(wordle_leaderboard_1, "wordle", "Leaderboard", r#"{}"#, |client| {
     let reply = client.call(wordle::LeaderboardRequest::default()).await?;
 });
 
@@ -3777,7 +3687,7 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     }).await?;
 });
 
-example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":""}"#, |client| {
+example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","scopes":["none"]}"#, |client| {
     let reply = client.call(workflow::DeployRequest::default()
         .source("export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })".into())
         .scopes(vec!["none".into()])).await?;
@@ -3811,7 +3721,7 @@ example!(workflow_status_1, "workflow", "Status", r#"{"name":"review","id":"post
         .id("post-1".into())).await?;
 });
 
-example!(workflow_list_1, "workflow", "List", r#"{"name":"review","status":"failed","limit":0,"cursor":""}"#, |client| {
+example!(workflow_list_1, "workflow", "List", r#"{"name":"review","status":"failed"}"#, |client| {
     let reply = client.call(workflow::ListRequest::default()
         .name("review".into())
         .status("failed".into())).await?;
@@ -3824,13 +3734,13 @@ example!(workflow_cancel_1, "workflow", "Cancel", r#"{"name":"review","id":"post
 });
 
 example!(workflow_cancel_2, "workflow", "Cancel", r#"{"name":"review","id":"post-2","undo":true}"#, |client| {
-    let reply = client.call(workflow::CancelV2Request::default()
+    let reply = client.call(workflow::CancelRequest::default()
         .name("review".into())
         .id("post-2".into())
         .undo(true)).await?;
 });
 
-example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false,"upgrade":false,"afresh":false,"allow":[],"skip":[]}"#, |client| {
+example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1"}"#, |client| {
     let reply = client.call(workflow::RetryRequest::default()
         .name("review".into())
         .id("post-1".into())).await?;
@@ -3842,7 +3752,7 @@ example!(workflow_delete_1, "workflow", "Delete", r#"{"name":"review","id":"post
         .id("post-1".into())).await?;
 });
 
-example!(workflow_workflows_1, "workflow", "Workflows", r#"{"limit":0,"cursor":""}"#, |client| {
+example!(workflow_workflows_1, "workflow", "Workflows", r#"{}"#, |client| {
     let reply = client.call(workflow::WorkflowsRequest::default()).await?;
 });
 
@@ -3867,7 +3777,7 @@ example!(workflow_rollback_1, "workflow", "Rollback", r#"{"name":"review","versi
         .version(1)).await?;
 });
 
-example!(workflow_retryall_1, "workflow", "RetryAll", r#"{"name":"review","version":1,"upgrade":false,"limit":0,"cursor":""}"#, |client| {
+example!(workflow_retryall_1, "workflow", "RetryAll", r#"{"name":"review","version":1}"#, |client| {
     let reply = client.call(workflow::RetryAllRequest::default()
         .name("review".into())
         .version(1)).await?;
@@ -3878,7 +3788,7 @@ example!(workflow_backlog_1, "workflow", "Backlog", r#"{"name":"review"}"#, |cli
         .name("review".into())).await?;
 });
 
-example!(workflow_upgrade_1, "workflow", "Upgrade", r#"{"name":"review","id":"post-1","version":0,"force":false,"dry_run":false,"limit":0,"cursor":""}"#, |client| {
+example!(workflow_upgrade_1, "workflow", "Upgrade", r#"{"name":"review","id":"post-1"}"#, |client| {
     let reply = client.call(workflow::UpgradeRequest::default()
         .name("review".into())
         .id("post-1".into())).await?;
