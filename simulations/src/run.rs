@@ -243,7 +243,7 @@ impl Client {
         request: R,
     ) -> Result<R::Response, Error> {
         let (public, body) = (Endpoint::of::<R>(), wire::endpoint::encode(&request)?);
-        let entry = service.user_entry_of(&public).ok_or_else(|| sdk::end_user::closed(&public))?;
+        let entry = service.user_entry(public.name).ok_or_else(|| sdk::end_user::closed(&public))?;
         entry.admit(user)?;
         let id = CallId::end_user(user, &body, &RequestId::Caller(id.into())).map_or(RequestId::None, RequestId::from);
         // The router refuses an endpoint that is marked as internal.

@@ -76,6 +76,17 @@ impl Node {
         }
     }
 
+    /// Waits until the node lacks nothing to be ready but an upgrade from `format`, in which no service runs.
+    pub async fn awaits_upgrade_from(&self, format: u32) -> Result<()> {
+        let is_waiting = || async {
+            let Ok(reply) = self.caller().get("/readyz").await else { return Ok(None) };
+            Ok((reply.text().contains("the upgrade waits for") && self.status().await?["format"] == format)
+                .then_some(()))
+        };
+        let waited = wait::until("the node to wait for an upgrade", READY_WITHIN, is_waiting).await;
+        waited.with_context(|| format!("the node's log:\n{}", self.stderr()))
+    }
+
     /// Starts the node again on the same data directory, and waits until it is ready.
     pub async fn restart(&mut self) -> Result<()> {
         self.spawn()?;

@@ -13,7 +13,6 @@ use cluster::runtime::PROBATION_MAX;
 use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use storage::state::{Order, View};
-use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// The virtual time within which every group must answer. The cluster then has twice as long to converge.
@@ -167,7 +166,7 @@ impl World {
         let current = newest.topology.placed.iter().map(|placed| placed.replica).collect();
         let holders: BTreeSet<NodeId> = newest.topology.placed.iter().map(|placed| placed.node).collect();
         let uses_leases = holders.len() > factor(newest);
-        if newest.active >= Format::V5 && newest.voters != Some(Voters { current, uses_leases, next: None }) {
+        if newest.voters != Some(Voters { current, uses_leases, next: None }) {
             return Some(format!("voters {:?} do not match the placement {:?}", newest.voters, newest.topology.placed));
         }
         for (number, machine) in self.members() {

@@ -191,7 +191,10 @@ impl World {
             if retires_early {
                 retire_at_once(meta);
             }
-            observed.apply(meta)
+            let applied = observed.apply(meta);
+            // The format was never really lower, so there is nothing to migrate.
+            meta.migration.take_if(|_| ends_leases_early);
+            applied
         };
         let mut after = (*meta).clone();
         let changed = round(&mut after);

@@ -20,7 +20,6 @@ mod events;
 mod eviction;
 mod exclusions;
 mod faults;
-#[cfg(test)]
 mod healing;
 mod leases;
 mod lifecycle;

@@ -57,13 +57,13 @@ impl Kind {
             Kind::Alarm { ms } => encoded(probe::AlarmRequest { entity: key(), token, ms }),
             Kind::Peek => encoded(probe::PeekRequest { entity: key() }),
             Kind::Look => encoded(probe::LookRequest { entity: key() }),
-            Kind::Count { by } => encoded(cache::IncrementRequest { key: key(), value: by }),
+            Kind::Count { by } => encoded(cache::IncrementRequest { key: key(), value: by, ..Default::default() }),
             Kind::CountBack { by } => encoded(cache::DecrementRequest { key: key(), value: -by }),
             Kind::ReadCount | Kind::Get => encoded(cache::GetRequest { key: key() }),
             Kind::Set { ttl } => {
                 encoded(cache::SetRequest { key: key(), value: reference(), ttl, ..Default::default() })
             }
-            Kind::Delete => encoded(cache::DeleteRequest { key: key() }),
+            Kind::Delete => encoded(cache::DeleteRequest { key: key(), ..Default::default() }),
             Kind::Create => encoded(wallet::CreateRequest { id: id(), ..Default::default() }),
             Kind::Credit { amount } => encoded(wallet::CreditRequest {
                 id: id(),

@@ -83,7 +83,7 @@ async fn restore_between_migrations(run: &Run, database: &str) -> Result<(), Str
 async fn check_migrations(client: &Client, database: &str, names: &[&str]) -> Result<Option<DatabaseRestore>, String> {
     let request = DescribeDatabaseRequest::default().database(database.into());
     let described = must_succeed("a description", client.call(request).await)?;
-    if described.migrations.as_ref().is_none_or(|recorded| recorded != names) {
+    if described.migrations != names {
         return violation(format!("the migrations {names:?} are recorded as {:?}", described.migrations));
     }
     Ok(described.restores.last().cloned())

@@ -38,8 +38,11 @@ async fn increment(client: &Client, key: usize, by: i64, counter: &Mutex<Counter
     let value = match by {
         0 => read(client, key).await?,
         _ => {
-            must_succeed("an increment", client.call(IncrementRequest { key: format!("k{key}"), value: by }).await)?
-                .value
+            must_succeed(
+                "an increment",
+                client.call(IncrementRequest { key: format!("k{key}"), value: by, ..Default::default() }).await,
+            )?
+            .value
         }
     };
     lock(counter).told(value, by, floor).map_err(|why| format!("k{key}: {why}"))

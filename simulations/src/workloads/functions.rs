@@ -85,7 +85,7 @@ async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
     let mut orders = vec![];
     while run.goes_on() || orders.is_empty() {
         let order = format!("event {}", orders.len());
-        let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), key: String::new() };
+        let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), ..Default::default() };
         must_succeed("an event", client.call(event).await)?;
         orders.push(order);
         hand_over(client, orders.len()).await?;

@@ -69,9 +69,21 @@ async fn relay(run: Run) -> Result<Vec<Delivery>, String> {
 async fn publish(run: &Run, client: &Client, deliveries: &Mutex<Vec<Delivery>>) -> Result<(), String> {
     let mut n = 0;
     while run.goes_on() || n < EVENTS_MIN {
-        let event = PublishRequest { topic: TOPIC.into(), message: message("n", &n.to_string()), key: "k".into() };
+        let event = PublishRequest {
+            topic: TOPIC.into(),
+            message: message("n", &n.to_string()),
+            key: "k".into(),
+            ..Default::default()
+        };
         must_succeed("an event", client.call(event).await)?;
-        while must_succeed("the groups", client.call(GroupsRequest { topic: TOPIC.into() }).await)?.groups[0].lag > 0 {
+        while must_succeed(
+            "the groups",
+            client.call(GroupsRequest { topic: TOPIC.into(), ..Default::default() }).await,
+        )?
+        .groups[0]
+            .lag
+            > 0
+        {
             if run.leapt() {
                 return Ok(());
             }

@@ -17,7 +17,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     // With small batches, faults interrupt the pass that rewrites the records.
     service_support_common::test_limits::lower();
     let client = run.client(run.account());
-    set_table(&client, 2026, json!({"indexes": [{"fields": ["likes"]}]})).await?;
+    set_table(&client, json!({"indexes": [{"fields": ["likes"]}]})).await?;
     for name in NAMES {
         let create = |n: u64| json!({"table": "posts", "id": format!("{name}{n}"), "record": {"of": name, "likes": 0}});
         write(&client, (0..RECORDS).map(create).collect()).await?;
@@ -46,14 +46,19 @@ async fn write(client: &Client, writes: Vec<Value>) -> Result<(), String> {
     must_succeed("a write", client.call(request).await).map(drop)
 }
 
-/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled.
+/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled. Half of the
+/// releases do that through a default.
 async fn release(client: &Client, number: usize) -> Result<(), String> {
     let (old, new) = (NAMES[(number + 1) % 2], NAMES[number % 2]);
     let (dropped, filled) = (format!("with_{old}"), format!("with_{new}"));
     let query = format!("{filled} == {number} and {dropped} == null");
     let indexes = json!([{"fields": [new]}]);
     let mut table = json!({"renamed": {old: new}, "dropped": [dropped], "indexes": indexes});
-    table["schema"] = json!({"properties": {"of": {}, new: {"type": "integer"}, &filled: {"default": number}}});
+    if number % 4 < 2 {
+        table["backfill"] = json!({&filled: number});
+    } else {
+        table["schema"] = json!({"properties": {"of": {}, new: {"type": "integer"}, &filled: {"default": number}}});
+    }
     set_table(client, table).await?;
     let record = oldest_record(client).await?;
     if record[new] != 0 || record[&filled] != number {

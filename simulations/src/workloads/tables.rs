@@ -44,7 +44,7 @@ async fn increment(run: &Run, increments: &AtomicI64) -> Result<(), String> {
         let page = read(&client, format!("n >= {}", increments.load(Ordering::Relaxed))).await?;
         let write = |at: usize| {
             let record = record(page.records[at].0["n"].as_i64().unwrap_or(0) + 1);
-            Write { op: Op::Update, id: IDS[at].into(), record, unset: vec![], if_version: page.versions[at] }
+            Write { op: Op::Update, id: IDS[at].into(), record, if_version: page.versions[at], ..Default::default() }
         };
         let answer =
             client.call(BatchRequest { writes: (0..IDS.len()).map(write).collect(), ..Default::default() }).await;
@@ -71,7 +71,9 @@ async fn claims(run: &Run) -> Result<(), String> {
     let (client, mut values) = (run.client(run.account()), 0);
     must_succeed(
         "an index",
-        client.call(CreateIndexRequest { table: CLAIMS.into(), field: "n".into(), unique: true }).await,
+        client
+            .call(CreateIndexRequest { table: CLAIMS.into(), field: "n".into(), unique: true, ..Default::default() })
+            .await,
     )?;
     while run.goes_on() {
         let won = try_join_all((0..2).map(|_| claim(&client, values))).await?;
@@ -81,14 +83,16 @@ async fn claims(run: &Run) -> Result<(), String> {
         values += 1;
         run.pause(1000).await;
     }
-    let count =
-        must_succeed("a count", client.call(CountRequest { table: CLAIMS.into(), query: "n >= 0".into() }).await)?
-            .count;
+    let count = must_succeed(
+        "a count",
+        client.call(CountRequest { table: CLAIMS.into(), query: "n >= 0".into(), ..Default::default() }).await,
+    )?
+    .count;
     if i64::from(count) == values { Ok(()) } else { violation(format!("{count} records, expected {values}")) }
 }
 
 async fn claim(client: &Client, value: i64) -> Result<bool, String> {
-    match client.call(CreateRequest { table: CLAIMS.into(), record: record(value), id: String::new() }).await {
+    match client.call(CreateRequest { table: CLAIMS.into(), record: record(value), ..Default::default() }).await {
         Err(error) if error.is(&NOT_UNIQUE) => Ok(false),
         answer => must_succeed("a claim", answer).map(|_| true),
     }

@@ -105,27 +105,16 @@ async fn expiring_rows_are_no_difference_but_a_changed_row_is_found_and_its_repl
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_replication_factor_is_raised_once_all_nodes_are_upgraded() -> Result<()> {
-    let mut cluster = Cluster::start_with(THREE, None, |number, setup| {
-        let setup = setup.arg("--replication=1");
-        Ok(if number == 0 { setup.env("COMMONS_FORMATS", "5-6") } else { setup })
-    })
-    .await?;
+async fn the_replication_factor_is_raised_and_never_lowered() -> Result<()> {
+    let mut cluster = Cluster::start_with(THREE, None, |_, setup| Ok(setup.arg("--replication=1"))).await?;
     cluster.http(0).call("/v1/cache/Set", &json!({"key": "k", "value": "kept"})).await?.done()?;
     let is_refused = |node: &Node, factor: &str, code: i32, why: &str| -> Result<()> {
         let refused = run(node, &format!("replicas raise {factor}"))?;
         ensure!(refused.code == Some(code) && refused.err.contains(why), "{factor}: {refused:?}");
         Ok(())
     };
-    is_refused(&cluster.nodes[1], "3", 1, "only once all nodes have been upgraded")?;
-    let early = cluster.http(1).call("/v1/_/RaiseReplication", &json!({"factor": 3})).await?;
-    ensure!(early.code == 503 && early.text().contains("upgrade_pending"), "{}", early.text());
-
-    cluster.nodes[0].stop().await?;
-    cluster.nodes[0].setup.set_env("COMMONS_FORMATS", "6-7");
-    cluster.nodes[0].restart().await?;
     let asked = &cluster.nodes[1];
-    // The raise is refused until the new format is active and the restarted node has reported.
+    // The raise is refused until every node has reported.
     let raises = || async { Ok((run(asked, "replicas raise 3")?.code == Some(0)).then_some(())) };
     wait::until("the raise to be accepted", TIMEOUT, raises).await?;
     cluster.wait_until_idle(TIMEOUT).await?;

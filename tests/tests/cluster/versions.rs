@@ -5,6 +5,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::time::{Duration, Instant};
+use tests::backups::run_cli;
 use tests::cli::commons;
 use tests::cluster::{Cluster, Size};
 use tests::{Node, Setup, Verb, wait};
@@ -183,9 +184,67 @@ async fn the_last_older_node_exits_when_it_is_removed_and_the_format_rises() -> 
         upgrade(&mut cluster.nodes[node], &release(now + 1)).await?;
         cluster.settled(TIMEOUT).await?;
     }
-    let removed = tests::backups::run_cli(&cluster.nodes[0], &["remove", "n3", "--force"])?;
+    let removed = run_cli(&cluster.nodes[0], &["remove", "n3", "--force"])?;
     ensure!(removed.code == Some(0), "{removed:?}");
     let exit = cluster.nodes.remove(2).ended(TIMEOUT).await?;
     ensure!(exit.code() == Some(0), "{exit:?}");
     wait_for_format(&cluster, now + 1).await
+}
+
+/// Starts three nodes in format 7, stops them, and starts only the first two with this release.
+async fn cluster_that_lost_a_node_in_format_7() -> Result<Vec<Node>> {
+    let mut nodes: Vec<Node> = vec![];
+    for _ in 0..3 {
+        let mut setup = Setup::new(Verb::Start)?.arg("--groups").arg("2").env(FORMATS_VAR, "2-7");
+        if let Some(first) = nodes.first() {
+            setup = setup.arg("--join").arg(first.listen().to_string()).arg("--secret-file").arg(first.path("secret"));
+        }
+        let node = setup.spawn()?;
+        node.awaits_upgrade_from(7).await?;
+        nodes.push(node);
+    }
+    let is_redundant = || async { Ok((nodes[0].status().await?["tolerates_failures"] == 1).then_some(())) };
+    wait::until("a cluster that tolerates a failure", TIMEOUT, is_redundant).await?;
+    nodes.iter_mut().try_for_each(Node::kill)?;
+    nodes.pop();
+    for node in &mut nodes {
+        node.setup.set_env(FORMATS_VAR, format!("2-{}", newest()?));
+        node.spawn()?;
+    }
+    Ok(nodes)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn while_an_upgrade_waits_for_a_lost_node_the_operator_can_inspect_back_up_and_remove_it() -> Result<()> {
+    let mut nodes = cluster_that_lost_a_node_in_format_7().await?;
+    for node in &nodes {
+        node.awaits_upgrade_from(7).await?;
+    }
+    let (node, set) = (&nodes[0], json!({"key": "k", "value": "v"}));
+    for (endpoint, request) in [
+        ("cache/Set", set.clone()),
+        ("account/Create", json!({"account": "acme"})),
+        ("_/SetSetting", json!({"key": "stock.cache_time", "value": "1h"})),
+        ("_/Erase", json!({"account": "acme"})),
+        ("_/RaiseReplication", json!({"factor": 3})),
+        ("_/CompareReplicas", json!({"group": 1})),
+        ("_/ConfirmClock", json!({})),
+    ] {
+        let reply = node.caller().call(&format!("/v1/{endpoint}"), &request).await?;
+        ensure!(reply.code == 503 && reply.json()?["reason"] == "upgrade_pending", "{endpoint}: {}", reply.text());
+    }
+    for (command, code) in [("status", 0), ("doctor", 1)] {
+        let output = run_cli(node, &[command])?;
+        ensure!(output.code == Some(code) && output.out.contains("the upgrade waits for n3"), "{output:?}");
+    }
+    let store = node.setup.folder().join("backups").display().to_string();
+    for command in [&["backup", "create", "--to", &store][..], &["remove", "n3", "--force"]] {
+        let output = run_cli(node, command)?;
+        ensure!(output.code == Some(0), "{command:?}: {output:?}");
+    }
+    for node in &mut nodes {
+        node.ready().await?;
+        node.caller().call("/v1/cache/Set", &set).await?.done()?;
+    }
+    nodes.iter().try_for_each(Node::check_no_panic)
 }

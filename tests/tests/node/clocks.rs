@@ -2,9 +2,11 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
+use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 use tests::cli::{CommandOutput, commons, commons_in};
 use tests::faults::Clock;
+use tests::http::Http;
 use tests::{Node, Setup, Verb, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -203,22 +205,26 @@ async fn a_large_unexplained_jump_is_reported_and_outlasts_a_restart_until_it_is
     node.check_no_panic()
 }
 
+/// Release 0.1.3 recorded no lag, so its last write may have been made a moment ago.
 #[tokio::test]
 async fn an_upgrade_ends_a_lag_without_paying_twice() -> Result<()> {
-    let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2").env("COMMONS_FORMATS", "2-6");
-    let (setup, clock) = Clock::on(setup, 0)?;
-    let mut node = setup.start().await?;
-    call(&node, "wallet/Credit", json!({"amount": 100, "reference": "pay"})).await?;
-    clock.set_by_sleep(EIGHT_DAYS_MS)?;
-    wait_for_jump(&node, EIGHT_DAYS_MS).await?;
-    debit_once(&node).await?;
-    ensure!(node_minutes_ahead(&node).await? == 0);
+    let recorded_at: wire::Rfc3339 = serde_json::from_value(json!("2027-01-02T05:00:12Z"))?;
+    let ahead_ms = minutes_ahead(recorded_at.0 / 1_000_000 + EIGHT_DAYS_MS)? * 60_000;
+    let (setup, _clock) = Clock::on(Setup::new(Verb::Start)?.arg("--outbound").arg("off"), ahead_ms)?;
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/released/c7dd7f7/one-node.tar.xz");
+    ensure!(Command::new("tar").args(["-xJf", archive, "-C"]).arg(setup.folder()).status()?.success());
+    let data = setup.folder().join("n0");
+    let node = setup.data(data).start().await?;
+    ensure!(node_minutes_ahead(&node).await? == ahead_ms / 60_000);
 
-    node.kill()?;
-    node.setup.set_env("COMMONS_FORMATS", "2-7");
-    node.restart().await?;
-    debit_once(&node).await?;
-    ensure!(node_minutes_ahead(&node).await? == EIGHT_DAYS_MS / 60_000);
+    let token = call(&node, "account/CreateToken", json!({"account": "acme", "scopes": ["wallet"]})).await?;
+    let owner = Http::new(node.http(), token["secret"].as_str().map(String::from));
+    let balance = async || owner.call("/v1/wallet/Balance", &json!({"id": "w7"})).await?.done();
+    let before = balance().await?;
+    let credit =
+        json!({"id": "w7", "amount": 1007, "reference": "start", "visible": true, "idempotency_key": "start-7"});
+    owner.call("/v1/wallet/Credit", &credit).await?.done()?;
+    ensure!(balance().await? == before, "the credit ran twice");
     node.check_no_panic()
 }
 

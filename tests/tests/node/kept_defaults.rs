@@ -9,19 +9,22 @@ use tokio::net::TcpListener;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-async fn node_of_format_4() -> Result<Node> {
-    Setup::new(Verb::Start)?.arg("--groups").arg("1").env("COMMONS_FORMATS", "2-4").start().await
+/// Creates a cluster in an earlier format. No service runs in it until it is upgraded.
+async fn node_of_format(format: u32) -> Result<Node> {
+    let setup = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--mail").arg("outbox");
+    let node = setup.env("COMMONS_FORMATS", format!("2-{format}")).spawn()?;
+    node.awaits_upgrade_from(format).await?;
+    Ok(node)
 }
 
 /// Raises the format, and restarts the node once more, so that it depends on what the upgrade has recorded.
-async fn upgrade(node: &mut Node, format: u32) -> Result<()> {
-    node.stop().await?;
-    node.setup.set_env("COMMONS_FORMATS", format!("2-{format}"));
-    node.restart().await?;
-    let raised = || async { Ok((node.status().await?["format"] == format).then_some(())) };
-    wait::until("the new format", TIMEOUT, raised).await?;
-    node.stop().await?;
-    node.restart().await
+async fn upgrade(node: &mut Node) -> Result<()> {
+    node.setup.set_env("COMMONS_FORMATS", format!("2-{}", wire::Formats::KNOWN.newest.0));
+    for _ in 0..2 {
+        node.stop().await?;
+        node.restart().await?;
+    }
+    Ok(())
 }
 
 async fn set(node: &Node, key: &str, value: &str) -> Result<()> {
@@ -44,11 +47,12 @@ async fn spam_check(node: &Node) -> Result<(bool, bool)> {
 
 #[tokio::test]
 async fn the_spam_check_is_off_in_a_new_cluster_and_stays_on_in_an_upgraded_one() -> Result<()> {
-    for (initial_formats, is_on) in [("2-6", false), ("2-5", false), ("2-4", true)] {
-        let setup = Setup::new(Verb::Start)?.arg("--mail").arg("outbox");
-        let mut node = setup.env("COMMONS_FORMATS", initial_formats).start().await?;
-        assert_eq!(spam_check(&node).await?, (is_on, is_on));
-        upgrade(&mut node, 6).await?;
+    for (format, is_on) in [(8, false), (5, false), (4, true)] {
+        let mut node = match format {
+            8 => Setup::new(Verb::Start)?.arg("--mail").arg("outbox").start().await?,
+            earlier => node_of_format(earlier).await?,
+        };
+        upgrade(&mut node).await?;
         assert_eq!(spam_check(&node).await?, (is_on, is_on));
         let opposite = json!({"key": "email.spam_check", "value": (!is_on).to_string()});
         node.caller().call("/v1/_/SetSetting", &opposite).await?.done()?;
@@ -63,15 +67,18 @@ async fn the_spam_check_is_off_in_a_new_cluster_and_stays_on_in_an_upgraded_one(
 #[tokio::test]
 async fn the_defaults_of_format_4_are_kept_unless_the_cluster_has_written_format_5() -> Result<()> {
     let keys = ["stock.cache_time", "backup.archive_every", "backup.use_proxy", "backup.create_parents"];
-    for (formats, values) in [(&[6][..], ["15s", "0", "false", "true"]), (&[5, 6][..], ["4h", "10s", "true", "false"])]
-    {
-        let mut node = node_of_format_4().await?;
-        for format in formats {
-            upgrade(&mut node, *format).await?;
+    for (writes_format_5, values) in [(false, ["15s", "0", "false", "true"]), (true, ["4h", "10s", "true", "false"])] {
+        let mut node = node_of_format(4).await?;
+        if writes_format_5 {
+            node.stop().await?;
+            node.setup.set_env("COMMONS_FORMATS", "2-5");
+            node.spawn()?;
+            node.awaits_upgrade_from(5).await?;
         }
+        upgrade(&mut node).await?;
         for (key, value) in keys.into_iter().zip(values) {
             let listed = node.caller().call("/v1/_/Settings", &json!({ "filter": key })).await?.done()?;
-            assert_eq!(listed["settings"][0]["value"], value, "{key} after {formats:?}");
+            assert_eq!(listed["settings"][0]["value"], value, "{key}, with format 5: {writes_format_5}");
         }
     }
     Ok(())
@@ -79,8 +86,8 @@ async fn the_defaults_of_format_4_are_kept_unless_the_cluster_has_written_format
 
 #[tokio::test]
 async fn backups_work_as_before_after_an_upgrade_from_format_4() -> Result<()> {
-    let mut node = node_of_format_4().await?;
-    upgrade(&mut node, 6).await?;
+    let mut node = node_of_format(4).await?;
+    upgrade(&mut node).await?;
     let store = node.setup.folder().join("missing/daily");
     set(&node, "backup.to", &store.display().to_string()).await?;
     wait_for_log(&node, "made a backup").await?;
@@ -103,9 +110,9 @@ async fn backups_work_as_before_after_an_upgrade_from_format_4() -> Result<()> {
 
 #[tokio::test]
 async fn a_polled_node_stops_without_a_delay_after_an_upgrade_from_format_4() -> Result<()> {
-    let mut node = node_of_format_4().await?;
+    let mut node = node_of_format(4).await?;
     node.setup.set_env("COMMONS_SHUTDOWN_DELAY", "");
-    upgrade(&mut node, 6).await?;
+    upgrade(&mut node).await?;
     for _ in 0..3 {
         wait::pass(Duration::from_secs(1)).await;
         assert_eq!(node.caller().get("/readyz").await?.code, 200);
@@ -117,11 +124,11 @@ async fn a_polled_node_stops_without_a_delay_after_an_upgrade_from_format_4() ->
 
 #[tokio::test]
 async fn the_doctor_warns_of_a_rotation_in_format_4_and_fails_after_a_later_one() -> Result<()> {
-    let mut node = node_of_format_4().await?;
+    let mut node = node_of_format(4).await?;
     let [data, store] = [node.data(), node.setup.folder().join("backups")].map(|path| path.display().to_string());
     for (code, finding) in [(0, "replaced another before the upgrade"), (1, "cannot be restored with")] {
         assert_eq!(run_cli(&node, &["secret", "rotate", "--window", "0", "--data", &data])?.code, Some(0));
-        upgrade(&mut node, 6).await?;
+        upgrade(&mut node).await?;
         assert_eq!(run_cli(&node, &["backup", "create", "--to", &store])?.code, Some(0));
         let reported = || async { Ok(Some(run_cli(&node, &["doctor"])?).filter(|all| all.out.contains(finding))) };
         let doctor = wait::until(finding, TIMEOUT, reported).await?;

@@ -86,24 +86,12 @@ async fn a_contexts_token_is_kept_private_and_sent_only_to_its_own_cluster() -> 
 }
 
 #[tokio::test]
-async fn unknown_fields_are_reported_or_refused() -> Result<()> {
+async fn unknown_fields_are_refused() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let request = r#"{"name":"Ann","colour":"red"}"#;
-    let output = call(&node, ["helloworld", "Call", request])?;
-    assert!(
-        output.code == Some(0) && output.out.contains("Ann") && output.err.contains("fields: colour"),
-        "{output:?}"
-    );
-
-    let strict = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
-    assert_eq!(strict.code, Some(0), "{strict:?}");
     call(&node, ["db", "Create", r#"{"record":{"id":"1"}}"#])?.json()?;
-    for args in [
-        &["helloworld", "Call", request, "--strict"][..],
-        &["helloworld", "Call", request, "--token", strict.out.trim()],
-        &["db", "Truncate", r#"{"tabel":"drafts"}"#],
-    ] {
-        let output = call(&node, args.iter().copied())?;
+    for args in [["helloworld", "Call", request], ["db", "Truncate", r#"{"tabel":"drafts"}"#]] {
+        let output = call(&node, args)?;
         assert!(output.code == Some(1) && output.err.contains("unknown field `"), "{args:?}: {output:?}");
     }
     call(&node, ["db", "Read", "--id", "1"])?.json()?["records"].get(0).context("the default table was emptied")?;

@@ -167,6 +167,5 @@ pub async fn refuse_other_copies(
         never = rpc::serve_waiting(listener, &trust) => match never {},
     };
     network.stop();
-    // `StartError` is part of the released API, so no variant can be added for this error.
-    checked.map_err(|other| StartError::File("--join", std::io::Error::other(other)))
+    Ok(checked?)
 }

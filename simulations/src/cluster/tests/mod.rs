@@ -19,6 +19,7 @@ mod failover;
 mod lost_messages;
 mod lost_money;
 mod lost_nodes;
+mod migration;
 mod mutants;
 mod old_disks;
 mod partial_partitions;
