@@ -63,7 +63,7 @@ mod tests {
         Ok(crate::fields::parse(&schema, crate::fields::Author::BuiltIn, &[flag.into(), value.into()], || {
             Ok(String::new())
         })?
-        .raw)
+        .request)
     }
 
     #[test]

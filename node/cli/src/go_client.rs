@@ -44,7 +44,7 @@ fn widens(service: &str, field: &str) -> bool {
     let endpoints = linked::services().iter().filter(|it| it.name() == service).flat_map(|it| it.endpoints());
     let mut properties = endpoints.flat_map(|endpoint| endpoint.properties());
     properties.any(|property| match property {
-        Property::NeverEmpty(name) | Property::NeverOmitted(name) => name == field,
+        Property::NeverEmpty(name) => name == field,
         Property::Targets(targets) => targets.iter().any(|(name, _)| *name == field),
         _ => false,
     })

@@ -82,13 +82,15 @@ fn prospect(plan: &Plan) -> String {
                 .into(),
         );
     }
+    // tidy: format because the data directory may never have been upgraded
+    let has_forced_removal = plan.meta.active >= wire::Format::V4;
     if cluster::meta::eviction::can_evict(&plan.meta, &down) {
         said.push(format!(
             "  Enough nodes remain for this cluster to continue. To keep what all of them hold, do not recover: start this node, and \
              run commons remove {} --force. Recover only if that is refused as unsafe.",
             cluster::meta::eviction::names(&down, " ")
         ));
-    } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {
+    } else if plan.meta.nodes.len() > 3 && has_forced_removal {
         said.push(
             "  If at least half of the nodes can run, do not recover: start them and follow the advice of commons \
              doctor, to keep what all of them hold. Recover only if commons doctor or commons remove tells you to."

@@ -40,7 +40,7 @@ fn text(status: &Value) -> String {
     let warnings = [
         (status["cut_off"] == true).then_some("this node reaches too few other nodes to serve calls"),
         (status["stopping"] == true).then_some("this node is stopping"),
-        migration["error"].as_str().filter(|why| !why.is_empty()),
+        migration["error"].as_str(),
         status["clock"].as_str(),
         status["advice"].as_str(),
     ];

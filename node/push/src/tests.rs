@@ -24,7 +24,7 @@ const NOT_SET_UP: [(&str, &str); 13] = [
     (
         "db",
         "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert \
-         RecordMigration Import",
+         RecordMigration Import SetRules CreateIndex DropIndex ConfigureSearch ConfigureTable",
     ),
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters ReserveTrigger"),
     ("function", "Call Reserve Rollback"),
@@ -55,7 +55,7 @@ fn the_project_file_covers_every_configuration_endpoint() {
     for endpoint in
         TOOLS.chain.services().iter().flat_map(|service| service.endpoints()).filter(|one| !one.internal && !one.reads)
     {
-        let (service, name) = (endpoint.service, endpoint.public_name());
+        let (service, name) = (endpoint.service, endpoint.name);
         let id = format!("{service}.{name}");
         let is_set_up = match NOT_SET_UP.iter().find(|(known, _)| *known == service) {
             Some((_, names)) => !names.split_whitespace().any(|known| known == name),
@@ -67,8 +67,8 @@ fn the_project_file_covers_every_configuration_endpoint() {
     for kind in Kind::ALL {
         assert!(NOT_SET_UP.iter().any(|(service, _)| *service == kind.service()), "list the service of {}", kind.id());
         for (service, name) in kind.endpoints().iter().filter_map(|endpoint| endpoint.split_once('.')) {
-            let exists = TOOLS.chain.services().iter().any(|one| one.name() == service && one.versions(name).is_some());
-            assert!(exists, "{service}.{name} does not exist");
+            let has_it = |one: &sdk::Service| one.name() == service && one.public_endpoint(name).is_some();
+            assert!(TOOLS.chain.services().iter().any(has_it), "{service}.{name} does not exist");
         }
     }
 }

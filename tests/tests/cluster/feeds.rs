@@ -39,7 +39,7 @@ async fn publish(client: Client, topic: &str, stop: Arc<AtomicBool>) -> Result<u
     let mut n = 0;
     while !stop.load(Ordering::Relaxed) {
         let key = format!("k{}", n % KEYS);
-        client.call(PublishRequest { topic: topic.into(), message: message(n), key }).await?;
+        client.call(PublishRequest { topic: topic.into(), message: message(n), key, ..Default::default() }).await?;
         n += 1;
     }
     Ok(n)

@@ -32,7 +32,7 @@ pub struct Observed {
 }
 
 pub fn path(endpoint: &Endpoint) -> String {
-    format!("/v1/{}/{}", endpoint.service, endpoint.public_name())
+    format!("/v1/{}/{}", endpoint.service, endpoint.name)
 }
 
 /// Clears the timestamp of every object that names its data source, because the two clusters query a provider at

@@ -73,6 +73,7 @@ async fn a_page_of_a_listing_can_be_read_regardless_of_the_number_of_rows() -> R
         let batch = |from: u64| event::PublishBatchRequest {
             topic: "t".into(),
             events: (from..from + 1000).map(|_| event::News::default()).collect(),
+            ..Default::default()
         };
         for from in (written..wanted).step_by(1000) {
             client.call(batch(from)).await?;

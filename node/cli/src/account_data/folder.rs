@@ -94,6 +94,7 @@ struct Piece {
 }
 
 fn first_release() -> Format {
+    // tidy: format because an export of that release is still read
     Format::V3
 }
 

@@ -84,7 +84,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     asked.refuse_unknown_age(lock, manifest).await?;
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true };
     asked.refuse_taken(&check.all().await?.taken)?;
-    let record = begin(lock).await?;
+    let record = begin(lock, manifest).await?;
     if let Err(failure) = asked.refuse_data(lock).await {
         // The account has been written to since it was checked.
         return finish(lock, record).await.and(Err(failure));
@@ -133,8 +133,7 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     let keeps = |service: &str, row: &Portable| !ended.has_credential(service, row);
     let imported = Pass { dry_run: false, keeps: &keeps, ..check }.all().await?;
     asked.refuse_taken(&imported.taken)?;
-    let migrates = migration::is_needed(manifest);
-    let findings = if migrates { migration::run(lock, manifest).await? } else { vec![] };
+    let migrated = migration::run(lock, manifest).await?;
     if let Some(present) = &present {
         present.mark_effects(lock, export).await?;
     }
@@ -148,12 +147,12 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     } else {
         lines.extend(ended.suspend_users(lock).await?);
     }
-    lines.extend(findings);
-    Ok(Written { taken: imported.taken, has_paused_timers: imported.timers > 0 || migrates, lines })
+    lines.extend(migrated.findings);
+    Ok(Written { taken: imported.taken, has_paused_timers: imported.timers + migrated.timers > 0, lines })
 }
 
 /// Records that the import is unfinished, and suspends the account.
-async fn begin(lock: &Lock) -> Result<RecordRestoreRequest, Failure> {
+async fn begin(lock: &Lock, manifest: &Manifest) -> Result<RecordRestoreRequest, Failure> {
     let (client, account) = (&lock.client, &lock.account);
     let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
     let earlier = unfinished.iter().find(|earlier| earlier.account == *account && earlier.part.is_empty());
@@ -165,7 +164,8 @@ async fn begin(lock: &Lock) -> Result<RecordRestoreRequest, Failure> {
         .command(IMPORT.into())
         .point(earlier.map_or(now, |earlier| earlier.point))
         .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
-        .erased(earlier.is_some_and(|earlier| earlier.erased));
+        .erased(earlier.is_some_and(|earlier| earlier.erased))
+        .unmigrated(migration::is_needed(manifest) || earlier.is_some_and(|earlier| earlier.unmigrated));
     lock.call(record.clone()).await?;
     // The operator's own suspension does not stop all timers.
     suspend(lock).await?;

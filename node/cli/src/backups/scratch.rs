@@ -159,8 +159,8 @@ impl Drop for Scratch {
 /// Returns whether a node's status shows a migration, and fails if that has met an error.
 fn is_migrating(status: &Value) -> Result<bool, Failure> {
     let migration = &status["migration"];
-    match migration["error"].as_str() {
-        None | Some("") => Ok(!migration.is_null()),
+    match migration.get("error").and_then(Value::as_str) {
+        None => Ok(!migration.is_null()),
         Some(why) => Err(Failure::Run(format!("the data of format {} cannot be migrated: {why}", migration["from"]))),
     }
 }

@@ -74,7 +74,7 @@ pub fn result(result: &Result<String, wire::Error>) -> String {
     match result {
         Ok(reply) => quote(reply),
         Err(error) => {
-            let error = wire::failed_at::FailedAt::strip(error.clone());
+            let error = error.clone().without_details();
             format!("error {} {}: {}", error.code, error.reason, quote(&error.detail))
         }
     }

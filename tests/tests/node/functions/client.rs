@@ -1,9 +1,8 @@
 //! Tests the typed client of deployed code.
 
-use super::{TIMEOUT, node};
+use super::node;
 use anyhow::{Context, Result};
 use serde_json::json;
-use tests::wait;
 
 const SOURCE: &str = include_str!("client.js");
 const WORKFLOW: &str =

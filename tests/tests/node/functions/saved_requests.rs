@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tests::backups::run_cli;
 use tests::cluster::{Cluster, Size};
 use tests::http::Http;
-use tests::{Node, Setup, Verb, wait};
+use tests::{Node, wait};
 
 fn saved(node: &Node) -> String {
     String::from_utf8_lossy(&std::fs::read(node.path("requests")).unwrap_or_default()).into()

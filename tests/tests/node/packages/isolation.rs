@@ -57,7 +57,7 @@ async fn a_package_without_grants_reaches_nothing_through_any_endpoint() -> Resu
     let mut tried = 0;
     for service in services::all() {
         let (mut steps, mut is_open) = (vec![], vec![]);
-        for endpoint in service.endpoints().filter(|it| !it.internal && it.name == it.public_name()) {
+        for endpoint in service.endpoints().filter(|it| !it.internal) {
             let id = format!("{}.{}", endpoint.service, endpoint.name);
             for prefix in ["", "host.", "other-one.", "host.other-one."] {
                 let is_stream = endpoint.kind == wire::Kind::Stream;

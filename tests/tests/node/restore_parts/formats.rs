@@ -81,6 +81,8 @@ async fn an_import_that_is_interrupted_during_its_migration_is_migrated_once() -
     let export = old.path().join("export").display().to_string();
     let import = ["import", &export, "--account", "shop", "--replace"];
     site.kill_after(&import, "_.MigrateAccount")?;
+    let refused = run_cli(&site.node, &["account", "resume", "shop"])?;
+    ensure!(refused.code == Some(1) && refused.err.contains("rows that are not migrated"), "{refused:?}");
     ensure!(site.shop.call("/v1/db/ListDatabases", &json!({})).await?.json()?["reason"] == "account_suspended");
 
     let report = site.run(&import)?;

@@ -37,7 +37,8 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let suspends = !was_suspended || earlier.is_some_and(|restore| restore.suspends);
     let is_erased = was_suspended && earlier.is_some_and(|restore| restore.erased);
     let warning = format!("account {name} may be incomplete, and stays suspended");
-    let record = backup.record(name, String::new()).suspends(suspends).erased(is_erased);
+    let is_unmigrated = is_erased && earlier.is_some_and(|restore| restore.unmigrated);
+    let record = backup.record(name, String::new()).suspends(suspends).erased(is_erased).unmigrated(is_unmigrated);
     let mut writing = restorer.begin(record, warning).await?;
     if account.is_none() {
         let (description, quotas) = (backup.account.description.clone(), backup.account.quotas.clone());

@@ -109,7 +109,7 @@ fn warn_of_link(document: &Path) {
     output::remark(&output::one_line(&format!("warning: {} is a symlink, and is left out", document.display())));
 }
 
-/// Refuses or warns of an upgrade that skips a rename, a backfill or a drop.
+/// Refuses an upgrade that skips a rename, a backfill or a drop. With `force`, it only warns.
 fn check_skipped(host: &File, name: &str, new: &Fetched, force: bool) -> Result<()> {
     let installed = host.root.services.get(name).map_or("", |entry| entry.commit.as_str());
     if installed.is_empty() || installed == new.commit {
@@ -117,7 +117,7 @@ fn check_skipped(host: &File, name: &str, new: &Fetched, force: bool) -> Result<
     }
     let warning = match skipped::find(new, installed) {
         Ok(None) => return Ok(()),
-        Ok(Some(why)) if host.policy().guards_fields_of_packages && !force => {
+        Ok(Some(why)) if !force => {
             let advice = "If the package has withdrawn that change, pass --force";
             return Err(Failure::Usage(output::one_line(&format!("{why}. Nothing was changed. {advice}"))));
         }

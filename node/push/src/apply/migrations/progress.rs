@@ -7,7 +7,7 @@ use crate::api::secret::{self, SetSecret};
 use crate::apply::store;
 use crate::document::to_json;
 use crate::error::{Error, Result};
-use crate::fetch::{self, conversions, stored};
+use crate::fetch::{conversions, stored};
 use crate::model::migration::{Address, ConversionState, ConversionStatus, Migration, Progress};
 use crate::model::notes::Stored;
 
@@ -31,11 +31,8 @@ pub fn mark_done(api: &Writer, migration: &mut Migration) -> Result<()> {
     save(api, migration)
 }
 
-/// Records a script in a database, if the cluster and the token allow it. A script has never needed this to succeed.
+/// Records a script in a database, if the token allows it. The script counts as done even if it does not.
 pub fn record(api: &Writer, database: &str, note: &Progress) -> Result<()> {
-    if fetch::tables::state(api, database)?.migrations.is_none() {
-        return Ok(());
-    }
     match api.write(db::RECORD_MIGRATION, Both(database.into(), note.full_name().into())) {
         Err(error) if error.answer().is_some() => Ok(()),
         recorded => recorded.map(drop),

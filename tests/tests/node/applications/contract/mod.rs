@@ -13,16 +13,13 @@ use tests::{Setup, Verb};
 use wire::coerce::Coercer;
 
 const CASES: &str = include_str!("cases.json");
-/// The sandbox stores no claims. They are for JSON callers, whose retries may select another version, and its
-/// `call_json` takes no request id.
-const NOT_IN_SANDBOX: &str = "a handler claims the id of the command that it extends";
 
 type Call = (String, Value, String, BTreeMap<String, Value>);
 
-async fn check(skipped: Option<&str>, send: impl AsyncFn(&str, &str, Value, &str) -> Result<Value>) -> Result<()> {
+async fn check(send: impl AsyncFn(&str, &str, Value, &str) -> Result<Value>) -> Result<()> {
     let mut differences = vec![];
     for (title, calls) in serde_json::from_str::<BTreeMap<String, Vec<Call>>>(CASES)? {
-        for (name, body, id, expected) in calls.into_iter().filter(|_| skipped != Some(title.as_str())) {
+        for (name, body, id, expected) in calls {
             let (service, endpoint) = name.split_once('.').unwrap_or_default();
             let answer = send(service, endpoint, body, &id).await?;
             if expected.iter().any(|(path, value)| answer.pointer(&format!("/{path}")).unwrap_or(&Value::Null) != value)
@@ -39,7 +36,7 @@ async fn check(skipped: Option<&str>, send: impl AsyncFn(&str, &str, Value, &str
 async fn a_node_keeps_the_contract() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
     let http = node.caller();
-    check(None, async |service: &str, endpoint: &str, body: Value, id: &str| {
+    check(async |service: &str, endpoint: &str, body: Value, id: &str| {
         let path = format!("/v1/{service}/{endpoint}");
         let reply =
             if id.is_empty() { http.call(&path, &body).await? } else { http.call_with_id(&path, &body, id).await? };
@@ -60,24 +57,19 @@ fn commons_test_keeps_the_contract() -> Result<()> {
 async fn the_sandbox_keeps_the_contract() -> Result<()> {
     let start = |service: Service| (service.name(), (Sandbox::new(service.clone()), service));
     let all: BTreeMap<_, _> = services::all().into_iter().map(start).collect();
-    check(Some(NOT_IN_SANDBOX), async |service: &str, endpoint: &str, body: Value, id: &str| {
+    check(async |service: &str, endpoint: &str, body: Value, id: &str| {
         let (sandbox, service) = &all[service];
-        let result = match service.versions(endpoint).filter(|_| !id.is_empty()) {
+        let result = match service.public_endpoint(endpoint).filter(|_| !id.is_empty()) {
             None => sandbox.call_json(endpoint, body),
-            Some(versions) => call_under(sandbox, &versions, body, id).await,
+            Some(endpoint) => call_under(sandbox, endpoint, body, id).await,
         };
         Ok(result.unwrap_or_else(|error| json!(error)))
     })
     .await
 }
 
-async fn call_under(
-    sandbox: &Sandbox,
-    versions: &wire::extension::Versions,
-    body: Value,
-    id: &str,
-) -> sdk::Result<Value> {
-    let (endpoint, body) = versions.select(body, wire::Formats::KNOWN.newest)?;
+async fn call_under(sandbox: &Sandbox, endpoint: &wire::Endpoint, body: Value, id: &str) -> sdk::Result<Value> {
+    let body = endpoint.read_json(body)?;
     let reply = sandbox.under(id).call(endpoint.clone(), body.into()).await?;
     Ok(Coercer::of(&(endpoint.response)()).render((endpoint.response_to_json)(&reply)?))
 }

@@ -22,7 +22,7 @@ async fn a_workers_token_reaches_nothing_else() -> Result<()> {
     let client = connect(&node, &serving).await?;
     let mut tried = 0;
     for service in services::all() {
-        for endpoint in service.endpoints().filter(|it| !it.internal && it.name == it.public_name()) {
+        for endpoint in service.endpoints().filter(|it| !it.internal) {
             let id = format!("{}.{}", endpoint.service, endpoint.name);
             let is_in = |list: &str| list.split(' ').any(|it| it == id);
             let expected = [
