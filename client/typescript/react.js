@@ -1,7 +1,7 @@
 // React hooks for the session and for live queries. `react.d.ts` documents them.
 
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
-import { keepUndefinedId } from "./ids.js";
+import { keepUndefined } from "./ids.js";
 import { EMPTY, LOADING, currentPage, listen } from "./live.js";
 import { encode, nodeError } from "./transport.js";
 
@@ -45,7 +45,7 @@ export function useSession({ auth }) {
  */
 export function useLiveQuery(client, request, { keepPrevious = false } = {}) {
   const owner = useCurrentSession(client) ?? client;
-  const json = request ? encode(keepUndefinedId("db", "WatchPage", request)) : "";
+  const json = request ? encode(keepUndefined("db", "WatchPage", request)) : "";
   const { page, isUnstable } = usePage(client, owner, json);
 
   const [previous, setPrevious] = useState({ owner, page: LOADING });

@@ -11,7 +11,7 @@ import { differences, show } from "./values.js";
  * @property {(error: unknown) => string} describe Returns an error's message and stack.
  * @property {typeof import("../../../../client/typescript/actor.js").actorProxy} actorProxy
  * @property {typeof import("../../../../client/typescript/transaction.js").runTransaction} runTransaction
- * @property {typeof import("../../../../client/typescript/ids.js").keepUndefinedId} keepUndefinedId
+ * @property {typeof import("../../../../client/typescript/ids.js").keepUndefined} keepUndefined
  * @property {typeof import("../../../../wasm/prelude/client.js").withPaging} withPaging
  */
 /** @typedef {{ test: string | null, streams?: string[], strict?: boolean, is_package?: boolean }} Input */
@@ -70,7 +70,7 @@ class Run {
     if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {
-      const request = { service, endpoint, body: await toJson(this.host.keepUndefinedId(service, endpoint, body)), as, id: idempotencyKey };
+      const request = { service, endpoint, body: await toJson(this.host.keepUndefined(service, endpoint, body)), as, id: idempotencyKey };
       const reply = await requestUntil(signal, this.host, isStream ? "open" : "call", request);
       return isStream ? this.#items(reply.stream) : reply;
     } catch (error) {
