@@ -6,7 +6,6 @@
 use crate::call::Call;
 use crate::messaging::MessageBatch;
 use crate::shard::{ParkedId, Unpark};
-use crate::system::migration::UpgradeFinding;
 use sdk::Time;
 use sdk::runtime::portable::Portable;
 use serde::{Deserialize, Serialize};
@@ -264,7 +263,8 @@ pub(crate) struct MigrationPage {
     pub visited: u64,
     /// The number of timers that it has paused.
     pub timers: u64,
-    pub findings: Vec<UpgradeFinding>,
+    /// Lines of the report, each with its account.
+    pub findings: Vec<(String, sdk::migration::Finding)>,
     pub account: Option<String>,
 }
 

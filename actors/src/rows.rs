@@ -98,3 +98,8 @@ pub(crate) fn of_installations(mut prefix: Vec<u8>) -> Vec<u8> {
     prefix.push(b'.');
     prefix
 }
+
+/// Reads any row of a command's group by its whole key.
+pub(crate) fn read_row(tx: &sdk::Tx, key: &[u8]) -> Result<Option<Bytes>, Error> {
+    Ok(sdk::Read::raw_scan(tx, key, &[key, &[0]].concat(), Order::Ascending, 1)?.pop().map(|(_, value)| value))
+}

@@ -6,7 +6,7 @@
 use super::cipher::ReplyCipher;
 use super::idempotency::{self, ANY_PAYLOAD, CommandResult, Hashed, IdempotencyRecord, StoredReply, is_claim};
 use super::saga::RESULT_LOST;
-use crate::system::migration::rows::get;
+use crate::rows::read_row;
 use bytes::Bytes;
 use sdk::migration::MergedCommand;
 use sdk::runtime::seal::NONCE_BYTES;
@@ -53,7 +53,7 @@ pub(crate) fn migrate(tx: &mut Tx, command: &MergedCommand, key: &Bytes) -> Resu
 
 /// Returns the record at `key` with its expiry time. A claim is left out, because no command ran for it.
 fn read(tx: &Tx, key: &[u8], cipher: &ReplyCipher) -> Result<Option<(IdempotencyRecord, i64)>, Error> {
-    let Some(row) = get(tx, key)? else { return Ok(None) };
+    let Some(row) = read_row(tx, key)? else { return Ok(None) };
     let stored = Value::decode("~once", row)?;
     let record = idempotency::decode(&stored)?;
     let result = record.clone().result(key, cipher)?;

@@ -68,6 +68,8 @@ pub const PAGE: u32 = 100;
 pub const PAGE_MAX: u32 = 1000;
 /// The schema bound of a `limit` field.
 pub const LIMIT: Bound = Bound::up_to(PAGE_MAX as i64);
+/// The schema bound of the name of an account or a service.
+const NAME: Bound = Bound::bytes(1, 256);
 
 /// Declares endpoints of the system service.
 #[macro_export]
@@ -105,7 +107,11 @@ impl System {
     }
 
     /// Answers a call. `call_service` calls an endpoint of a service, which may be internal.
-    pub(crate) async fn dispatch(&self, call: Call, call_service: impl FnOnce(Call) -> Pending) -> Result<Bytes, Error> {
+    pub(crate) async fn dispatch(
+        &self,
+        call: Call,
+        call_service: impl FnOnce(Call) -> Pending,
+    ) -> Result<Bytes, Error> {
         let reply = match call.endpoint.name {
             OutcomeRequest::ENDPOINT => outcome::outcome(self, call).await,
             JobsRequest::ENDPOINT => tables::jobs(self, call).await,
@@ -134,6 +140,13 @@ impl System {
         };
         reply.map(Bytes::from)
     }
+}
+
+/// Decodes the request, and checks its limits even if the call bypassed ingress, because an empty account name would
+/// select all shared entities.
+fn checked_request<R: serde::de::DeserializeOwned>(call: &Call) -> Result<R, Error> {
+    call.endpoint.check(&call.body)?;
+    wire::endpoint::decode(&call.body)
 }
 
 /// The page size for a request's `limit`.

@@ -21,6 +21,7 @@ pub struct MigrationProgress {
 impl Meta {
     /// Whether the services can read the stored data. Until then no call, timer, job or message runs.
     pub fn is_migrated(&self) -> bool {
+        // Gate: services.
         self.active >= Format::V8 && self.migration.is_none()
     }
 
@@ -43,6 +44,7 @@ impl Meta {
     }
 
     fn awaited_nodes(&self) -> String {
+        // Gate: the nodes that the migration waits for.
         let old = self.nodes.iter().filter(|row| row.formats.newest < Format::V8);
         let nodes: Vec<String> = old.map(|row| row.node.to_string()).collect();
         if nodes.is_empty() {

@@ -22,6 +22,7 @@ pub const OTHER_FORMAT: &str = "its program is of another release";
 
 /// Returns advice on which node to upgrade.
 fn upgrade(theirs: Formats, ours: Formats) -> String {
+    // Gate: the advice to stop all nodes.
     if (theirs.newest < Format::V8) != (ours.newest < Format::V8) {
         return "Stop all nodes, and only then start each with the new release: this upgrade does not roll".into();
     }

@@ -1,5 +1,6 @@
 //! The requests, replies and error reasons of the account data endpoints.
 
+use crate::system::NAME;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
@@ -18,7 +19,6 @@ pub const ACCOUNT_BUSY: Reason = Reason::conflict("account_busy");
 /// An import would be mixed with existing rows.
 pub const NOT_EMPTY: Reason = Reason::conflict("not_empty");
 
-pub(in crate::system) const NAME: Bound = Bound::bytes(1, 256);
 pub(super) const ROWS: Bound = Bound::items(0, ROWS_MAX);
 
 /// Count the rows and bytes that an account stores, by service. This reads every row of the account.

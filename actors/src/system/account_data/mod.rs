@@ -15,12 +15,11 @@ pub(crate) mod retain;
 mod write;
 
 pub use crate::shard::portable::REPLIES;
-pub(super) use api::NAME;
 pub use api::*;
 pub use paused::{ImportTimersRequest, ResumeTimersRequest, ResumeTimersResponse};
 pub use replies::{ExportRepliesRequest, ExportRepliesResponse, ForgetRepliesRequest};
 
-use super::{SERVICE, System, peer_call, shard_call};
+use super::{NAME, SERVICE, System, checked_request, peer_call, shard_call};
 use crate::call::Call;
 use crate::call_id::CallId;
 use crate::clock::monotonic_now;
@@ -34,7 +33,6 @@ use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::cursor;
 use sdk::runtime::portable::AccountData;
 use sdk::{Bytes, Error};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -110,13 +108,6 @@ pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error
     let request: ImportRequest = checked_request(&call)?;
     super::losses::check_import(system, &call).await?;
     encode(&AccountTasks::new(system, call, &request.account)?.import(request, Task::Import).await?)
-}
-
-/// Decodes the request, and checks its limits even if the call bypassed ingress, because an empty account name would
-/// select all shared entities.
-pub(super) fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
-    call.endpoint.check(&call.body)?;
-    decode(&call.body)
 }
 
 /// Coordinates the tasks of one call.

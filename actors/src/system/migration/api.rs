@@ -1,6 +1,6 @@
 //! The requests and replies of the endpoints for migrations.
 
-use crate::system::account_data::NAME;
+use crate::system::NAME;
 use sdk::migration::Finding;
 use std::fmt;
 use wire::api_types;

@@ -3,13 +3,14 @@
 use super::rows::{self, Mark, Place};
 use super::run::Run;
 use super::seek::{entities, first_account};
-use super::{MIGRATION_FAILED, UpgradeFinding, UpgradeReportRequest, declared};
+use super::{MIGRATION_FAILED, UpgradeReportRequest, declared};
 use crate::call::Call;
 use crate::clock::monotonic_now;
 use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{GroupResult, GroupsRequest, MigrationPage, PeerRequest};
 use crate::registry::ServiceEntry;
+use crate::rows::read_row;
 use crate::shard::{RunCommand, merged};
 use crate::system::walk::walk;
 use crate::system::{SERVICE, System, peer_call, shard_call};
@@ -274,7 +275,7 @@ fn pause_timers(tx: &mut Tx) -> Result<u64, Error> {
     let timers = RowKey::entity(&tx.scope().account, service, TIMERS, &tx.scope().entity);
     for (key, stored) in tx.raw_scan(timers.as_bytes(), &timers.end(), Order::Ascending, usize::MAX)? {
         if let Some(key) = due_key(service, &key, &stored)
-            && rows::get(tx, &key)?.is_some()
+            && read_row(tx, &key)?.is_some()
         {
             tx.stage(Op::Delete { key });
             paused += 1;
@@ -301,7 +302,7 @@ fn report(rows: &dyn Rows, account: Option<&str>, from: &[u8]) -> Result<Migrati
     let next = walk(rows, vec![rows::report_prefix(account)], from, &mut |key, value| {
         let account = rows::reported_account(&key).unwrap_or_default();
         let stored: Vec<Finding> = decode(&value)?;
-        findings.extend(stored.into_iter().map(|finding| UpgradeFinding::of(&account, finding)));
+        findings.extend(stored.into_iter().map(|finding| (account.clone(), finding)));
         Ok(0)
     })?;
     Ok(MigrationPage { findings, next, ..Default::default() })

@@ -25,7 +25,8 @@ pub(crate) async fn read(system: &System, call: Call) -> Result<Vec<u8>, Error> 
         (nth, from) = page.next.map_or((nth + 1, Bytes::default()), |next| (nth, next));
         if !page.findings.is_empty() {
             let cursor = cursor::write(&encode(&(nth, from))?);
-            return encode(&UpgradeReportResponse { findings: page.findings, cursor });
+            let findings = page.findings.into_iter().map(|(account, finding)| UpgradeFinding::of(&account, finding));
+            return encode(&UpgradeReportResponse { findings: findings.collect(), cursor });
         }
     }
     encode(&UpgradeReportResponse::default())

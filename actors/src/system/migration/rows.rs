@@ -7,11 +7,12 @@
 //! | `r`, account, step, entity, the step's cursor | The findings of one commit. |
 
 use super::run::Run;
+use crate::rows::read_row;
 use crate::system::SERVICE;
 use bytes::Bytes;
 use sdk::migration::Finding;
-use sdk::runtime::{Op, Order, keys};
-use sdk::{Error, Read, Tx};
+use sdk::runtime::{Op, keys};
+use sdk::{Error, Tx};
 use serde::{Deserialize, Serialize};
 use wire::endpoint::{decode, encode};
 
@@ -39,7 +40,7 @@ pub(super) struct Place<'a> {
 
 impl Place<'_> {
     pub(super) fn mark(&self, tx: &Tx) -> Result<Mark, Error> {
-        get(tx, &self.mark_key())?.map_or(Ok(Mark::At(vec![])), |row| decode(&row))
+        read_row(tx, &self.mark_key())?.map_or(Ok(Mark::At(vec![])), |row| decode(&row))
     }
 
     pub(super) fn set_mark(&self, tx: &mut Tx, mark: &Mark) -> Result<(), Error> {
@@ -90,7 +91,7 @@ fn ended_key(run: &Run) -> Vec<u8> {
 /// Whether the run has ended in this group. A command that arrives late must then do nothing, because the marks are
 /// gone and services may have written rows of the new format.
 pub(super) fn has_ended(tx: &Tx, run: &Run) -> Result<bool, Error> {
-    Ok(get(tx, &ended_key(run))?.is_some())
+    Ok(read_row(tx, &ended_key(run))?.is_some())
 }
 
 pub(super) fn end(tx: &mut Tx, run: &Run) {
@@ -114,9 +115,4 @@ pub(super) fn reported_account(key: &[u8]) -> Option<String> {
 
 pub(super) fn delete_all(tx: &mut Tx, prefix: Vec<u8>) {
     tx.stage(Op::DeleteRange { to: keys::successor(&prefix).into(), from: prefix.into() });
-}
-
-/// Reads a row by its whole key.
-pub(crate) fn get(tx: &Tx, key: &[u8]) -> Result<Option<Bytes>, Error> {
-    Ok(tx.raw_scan(key, &[key, &[0]].concat(), Order::Ascending, 1)?.pop().map(|(_, value)| value))
 }

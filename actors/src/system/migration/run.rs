@@ -4,8 +4,7 @@ use super::group::{self, Task};
 use super::{MigrateAccountRequest, MigrateAccountResponse, declared};
 use crate::call::Call;
 use crate::clock::monotonic_now;
-use crate::system::System;
-use crate::system::account_data::checked_request;
+use crate::system::{System, checked_request};
 use futures::{StreamExt, TryStreamExt, stream};
 use sdk::Error;
 use sdk::migration::Migration;
@@ -86,8 +85,8 @@ impl Run {
 pub(crate) async fn migrate_account(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let MigrateAccountRequest { account, from, run, cursor: after } = checked_request(&call)?;
     let (from, to) = (Format(from), declared(system)?.format);
-    if !(Format::V3..to).contains(&from) {
-        return Err(reasons::BAD_FIELD.refuse(format!("from: must be a released format before {to}")));
+    if from >= to {
+        return Err(reasons::BAD_FIELD.refuse(format!("from: must be a format before {to}")));
     }
     let run = Run { account: Some(account), id: run, from };
     let mut position: Position = match after.as_str() {

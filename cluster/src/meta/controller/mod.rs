@@ -56,6 +56,7 @@ fn raise_active_format(meta: &mut Meta) {
         // The earlier release did not record whether the operator saved the secret after a rotation.
         meta.backup_health.unsaved_secret = meta.rotation.as_ref().map(|rotation| rotation.to.to_string());
     }
+    // Gate: the start of the migration.
     if meta.active < Format::V8 && all >= Some(Format::V8) {
         meta.migration = Some(MigrationProgress { from: meta.active, ..MigrationProgress::default() });
     }
