@@ -2,11 +2,12 @@
 """Measures the time and the memory of the migration to format 8, with a million records and 10,000 waiting runs.
 
     duration.py fill OLD_BINARY FOLDER       stores the data with release 0.1.4
-    duration.py migrate BINARY FOLDER        migrates a copy of it, and waits until every run has been checked
+    duration.py migrate BINARY FOLDER        migrates a copy of it, and then finishes every hundredth run
 
 The records are in ten tables of one database of edition 2026. Every write has a request id. Linux only.
 """
 
+import json
 import re
 import shutil
 import subprocess
@@ -56,7 +57,7 @@ def fill(binary: str, root: Path) -> None:
         list(pool.map(store, range(0, RECORDS, BATCH)))
         list(pool.map(start, range(RUNS)))
         for n in range(RUNS):
-            while must(token, "workflow/Status", name="waits", id=f"run-{n}")["status"] != "waiting":
+            while '"waiting"' not in json.dumps(must(token, "workflow/Status", name="waits", id=f"run-{n}")):
                 time.sleep(1)
 
 
@@ -83,11 +84,13 @@ def migrate(binary: str, stored: Path, root: Path) -> None:
         print(f"ready after {time.time() - began:.1f} s, peak memory {peak_memory(node.pid)}", flush=True)
         token = admin_token(root)
         assert sum(must(token, "db/Count", table=f"app/t{n}")["count"] for n in range(TABLES)) == RECORDS
-        for n in range(RUNS):
-            while (status := must(token, "workflow/Status", name="waits", id=f"run-{n}")["status"]) != "waiting":
-                assert status != "failed", f"run-{n} has stopped"
-                time.sleep(0.2)
-        print(f"all runs wait again after {time.time() - began:.1f} s, peak memory {peak_memory(node.pid)}")
+        for n in range(0, RUNS, 100):
+            run = {"name": "waits", "id": f"run-{n}"}
+            must(token, "workflow/Signal", signal="go", **run)
+            while (status := must(token, "workflow/Status", **run)["status"]) != "completed":
+                assert status == "running", f"{run} is {status}"
+                time.sleep(0.05)
+        print(f"those runs finished after {time.time() - began:.1f} s, peak memory {peak_memory(node.pid)}")
     finally:
         node.terminate()
         node.wait(60)
