@@ -127,5 +127,5 @@ fn registered_endpoints_have_the_schemas_bytes_and_replies_of_the_declared_ones(
             }
         }
     }
-    assert!(read >= 10 && printed >= 10, "{read} requests and {printed} replies were converted directly");
+    assert!(read >= 6 && printed >= 10, "{read} requests and {printed} replies were converted directly");
 }

@@ -97,27 +97,11 @@ fn properties_reach_the_endpoints_outside_the_table() {
     }
 }
 
-mod own {
-    wire::endpoints! { workflow:
-        Local Ping(PingRequest) -> PingRequest;
-    }
-
-    wire::api_types! {
-        /// Returns the request.
-        pub struct PingRequest {}
-    }
-}
-
 #[test]
-fn a_programs_own_service_keeps_the_treatment_that_its_name_had() {
-    let service = Service::new("workflow", "Mine").local(|_, request: own::PingRequest| Ok(request));
-    let (ping, _) = service.run(own::endpoints()[0].name).unwrap();
-    assert!(ping.has(HostsCode) && ping.has(StoresIn("actor")) && !ping.has(BuiltIn));
-    assert!(service.properties().contains(&HostsCode), "its timers must wait during a suspension");
-    assert!(Service::new("actor", "Mine").properties().contains(&LongJobs));
-    assert!(Service::new("ai", "Mine").properties().contains(&NeedsApproval));
-    assert!(!Service::new("package", "Mine").properties().contains(&ManagesPackages));
-    assert_eq!(Service::new("poll", "Mine").properties(), []);
+fn a_programs_own_service_gets_no_properties_from_its_name() {
+    for name in ["actor", "ai", "package", "poll", "workflow"] {
+        assert_eq!(Service::new(name, "Mine").properties(), [], "{name}");
+    }
 }
 
 #[test]

@@ -20,7 +20,7 @@ pub fn none_for_migrated_formats(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in checked_files(workspace).filter(|file| !BEFORE_MIGRATION.contains(&file.layer())) {
         for line in file.lines().iter().filter(|line| !line.test && !line.excused("format")) {
-            if named_formats(&line.code).any(|(format, _)| format < OLDEST_SERVED) {
+            if named_formats(&line.code).any(|(format, _)| (1..OLDEST_SERVED).contains(&format)) {
                 findings.push(Finding::new(&file.path, line.number, &what));
             }
         }
@@ -86,6 +86,7 @@ mod tests {
         for path in ["cluster/src/a.rs", "storage/src/a.rs", "backup/src/a.rs", "migrations/src/a.rs"] {
             clean(none_for_migrated_formats, path, text);
         }
+        clean(none_for_migrated_formats, "wire/src/a.rs", "const SINCE: Format = Format(0);\n");
         let reader = "// tidy: format because older exports have no replies\nmanifest.format >= Format::V6\n";
         clean(none_for_migrated_formats, "node/cli/src/a.rs", reader);
     }

@@ -17,8 +17,8 @@ fn create(on: &Sandbox, request: CreateRequest) -> ContactInfo {
 }
 
 fn import(on: &Sandbox, format: Format, content: &str) -> Result<ContactInfo> {
-    let id =
-        on.call(ImportRequest { format: Some(format), content: content.into(), ..Default::default() })?.ids.remove(0);
+    let request = ImportRequest::default().format(Some(format)).content(content.into()).all_or_nothing(true);
+    let id = on.call(request)?.ids.remove(0);
     Ok(on.call(ReadRequest { id })?.contact)
 }
 
@@ -162,7 +162,7 @@ fn a_vcard_written_by_another_program_is_imported() {
 }
 
 #[test]
-fn the_first_version_of_import_refuses_a_file_with_one_bad_contact() {
+fn an_import_of_all_or_nothing_refuses_a_file_with_one_bad_contact() {
     let on = Sandbox::new(service());
     for bad in ["FN:b", "b", "BEGIN:VCARD", "BEGIN:VCARD\nEND:VCARD"] {
         refused(import(&on, Format::Vcard, &format!("BEGIN:VCARD\nFN:a\nEND:VCARD\n{bad}")), BAD_IMPORT);

@@ -41,18 +41,18 @@ pub const PROBES: &[Probe] = &[
         on.fetches()[0].headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("x-commons-previous-signature"))
     }),
     ("db", "The copy of a replaced or deleted record, for watchers", |on, age| {
-        call(on, "Create", json!({"record": {"id": "a", "owner": "bob"}}));
-        call(on, "SetRules", json!({"read": "owner == $user"}));
-        call(on, "Delete", json!({"id": "a"}));
+        call(on, "SetSchema", json!({"database": "app", "tables": {"t": {"rules": {"read": "owner == $user"}}}}));
+        call(on, "Create", json!({"table": "app/t", "record": {"id": "a", "owner": "bob"}}));
+        call(on, "Delete", json!({"table": "app/t", "id": "a"}));
         on.advance(age);
-        knows_deleted_record(on)
+        knows_deleted_record(on, "app/t")
     }),
     ("db", "A table's setting to make such copies, after a watcher last needed them", |on, age| {
         call(on, "Create", json!({"record": {"id": "a", "owner": "bob"}}));
         call(on, "Watch", json!({"records": true}));
         on.advance(age);
         call(on, "Delete", json!({"id": "a"}));
-        knows_deleted_record(on)
+        knows_deleted_record(on, "default")
     }),
     ("email", "The record of a mail", |on, age| has_record(on, age, send_mail)),
     ("email", "A mail in the development outbox", |on, age| {
@@ -179,12 +179,17 @@ pub const PROBES: &[Probe] = &[
         let signed_up = call(on, "SignUp", json!({"email": EMAIL, "password": PASSWORD}));
         let (_, credential) = sdk::end_user::parse_access_token(signed_up["access_token"].as_str().unwrap()).unwrap();
         let user = on.call(sdk::end_user::AuthenticateRequest::default().credential(credential.into())).unwrap();
+        call(on, "SetMailTemplate", json!({"kind": "verification", "text_content": "$verification_token"}));
+        call(on, "SendVerificationEmail", json!({"email": EMAIL}));
+        let token = call(on, "Outbox", json!({}))["mails"][0]["text"].as_str().unwrap().into();
+        on.call_as_user(&user, services::user::VerifyEmailRequest { token }).unwrap();
         on.advance(age);
         let request = services::user::EnrollTotpRequest { user_id: user.id.clone(), issuer: "Shop".into() };
-        on.call_as_user(&user.verified(true), request).is_ok()
+        on.call_as_user(&user, request).is_ok()
     }),
-    ("user", "The lockout after five failed logins, from the first of them", |on, age| {
+    ("user", "The lockout after five failed logins without growing waits, from the first of them", |on, age| {
         call(on, "Create", new_user());
+        call(on, "SetSignInOptions", json!({"options": {"growing_waits": false}}));
         (0..5).for_each(|_| assert!(on.call_json("Login", json!({"email": EMAIL, "password": "wrong one"})).is_err()));
         !succeeds(on, age, "Login", json!({"email": EMAIL, "password": PASSWORD}))
     }),
@@ -247,8 +252,8 @@ fn feed_resumes(on: &Sandbox, record: Value, age: Duration) -> bool {
 
 /// Returns whether `db` still has its copy of Bob's deleted record. Without that copy it cannot tell whose record was
 /// deleted, so it also sends the deletion to a watcher of Ann's records.
-fn knows_deleted_record(on: &Sandbox) -> bool {
-    let changes = call(on, "Watch", json!({"after": 1, "query": "owner == 'ann'"}));
+fn knows_deleted_record(on: &Sandbox, table: &str) -> bool {
+    let changes = call(on, "Watch", json!({"table": table, "after": 1, "query": "owner == 'ann'"}));
     changes.as_array().unwrap().iter().all(|change| change["op"] != "delete")
 }
 

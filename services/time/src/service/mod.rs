@@ -103,7 +103,7 @@ fn noon_in_india() -> ConvertResponse {
         unix: 1_782_921_600,
         difference_seconds: 34_200,
         from_place: "New York City, New York, United States".into(),
-        to_place: "Asia/Kolkata".into(),
+        to_place: "Kolkata, West Bengal, India".into(),
         ..Default::default()
     }
 }

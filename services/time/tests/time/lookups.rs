@@ -3,15 +3,9 @@
 use super::*;
 use serde_json::json;
 
-fn with_neighbours() -> Sandbox {
-    let postcode = Sandbox::new(service_postcode::service());
-    postcode.replay(include_str!("../../../postcode/fixtures/examples.json"));
-    time().beside(&postcode).beside(&Sandbox::new(service_ip::service()))
-}
-
 #[test]
 fn postcodes_and_ip_addresses_are_found_by_every_endpoint() {
-    let time = with_neighbours();
+    let time = time();
     let call = |endpoint: &str, request| time.call_json(endpoint, request).unwrap();
     assert_eq!(call("Now", json!({"location": "sw1a2aa"}))["location"], "Europe/London");
     assert_eq!(call("Zone", json!({"location": "SW1A 2AA"}))["latitude"], 51.50354);

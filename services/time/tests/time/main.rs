@@ -12,7 +12,9 @@ use service_time::*;
 use wire::error::reasons::BAD_FIELD;
 
 fn time() -> Sandbox {
-    Sandbox::new(service())
+    let postcode = Sandbox::new(service_postcode::service());
+    postcode.replay(include_str!("../../../postcode/fixtures/examples.json"));
+    Sandbox::new(service()).beside(&postcode).beside(&Sandbox::new(service_ip::service()))
 }
 
 fn zone_at(location: &str, at: &str) -> Result<ZoneResponse> {
@@ -82,7 +84,7 @@ fn errors_are_reported_in_order_of_precedence() {
         ("time.zone", || done(zone_at("nan,inf", "")), "location not found", LOCATION_NOT_FOUND),
         ("time.zone", || done(zone_at("1e1,2", "")), "location not found", LOCATION_NOT_FOUND),
         ("time.zone", || done(zone_at("1,2,3", "")), "location not found", LOCATION_NOT_FOUND),
-        ("time.zone", || done(zone_at("SW1A 2AA", "")), POSTCODES, LOCATION_NOT_FOUND),
+        ("time.zone", || done(zone_at("ZZ1 1ZZ", "")), "location not found: no such postcode", LOCATION_NOT_FOUND),
         ("time.zone", || done(zone_at("90210", "")), POSTCODES, LOCATION_NOT_FOUND),
         ("time.zone", || done(zone_at("192.0.2.1", "")), ADDRESSES, LOCATION_NOT_FOUND),
         ("time.zone", || done(zone_at("2001:db8::1", "")), ADDRESSES, LOCATION_NOT_FOUND),
@@ -125,8 +127,9 @@ fn errors_are_reported_in_order_of_precedence() {
 
 const SOON: &str = "at must be RFC 3339 with an offset, such as 2026-07-01T12:00:00Z";
 const BEYOND: &str = "invalid location: latitude must be -90 to 90, longitude -180 to 180";
-const POSTCODES: &str = "location not found: looking up a postcode requires the postcode service";
-const ADDRESSES: &str = "location not found: looking up an IP address requires the ip service";
+const POSTCODES: &str = "location not found: only a full UK postcode can be looked up alone; add the town or the \
+                         country, as in `90210, USA`";
+const ADDRESSES: &str = "location not found: the place of this IP address is unknown";
 const MAYBE: &str = "pick must be earlier, later or reject, not \"maybe\"";
 const LIKE: &str = "time must be like 2026-07-01 12:00, or RFC 3339 with an offset; from 1900 to 9999-12-30";
 

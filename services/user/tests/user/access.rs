@@ -73,9 +73,14 @@ fn ending_a_session_in_any_way_invalidates_its_access_token() {
 }
 
 #[test]
-fn sign_up_generates_the_id_and_ignores_a_supplied_id_or_verified_flag() {
+fn sign_up_generates_the_id_and_refuses_a_supplied_id_or_verified_flag() {
     let on = with_joe(service());
-    let request = serde_json::json!({"email": "Ada@example.com", "password": PASSWORD, "verified": true, "id": "ada"});
+    let request = serde_json::json!({"email": "Ada@example.com", "password": PASSWORD});
+    for (field, value) in [("verified", serde_json::json!(true)), ("id", "ada".into())] {
+        let mut forged = request.clone();
+        forged[field] = value;
+        refused(on.call_json("SignUp", forged), wire::error::reasons::UNKNOWN_FIELD);
+    }
     let user = on.call_json("SignUp", request).unwrap()["user"].clone();
     let id = user["id"].as_str().unwrap();
     assert_eq!((id.len(), &user["verified"]), (36, &false.into()));
@@ -85,11 +90,11 @@ fn sign_up_generates_the_id_and_ignores_a_supplied_id_or_verified_flag() {
         let request = SignUpRequest::default().email(email.into()).username(username.into());
         on.call_as_user(&visitor(), request.password(password.into()))
     };
-    refused(sign_up(JOE, "", PASSWORD), EMAIL_TAKEN);
-    refused(sign_up("bob@example.com", "Joe", PASSWORD), USERNAME_TAKEN);
-    refused(sign_up("bob@example.com", "eve@example.com", PASSWORD), BAD_USERNAME);
+    refused(sign_up(JOE, "", STRONG), EMAIL_TAKEN);
+    refused(sign_up("bob@example.com", "Joe", STRONG), USERNAME_TAKEN);
+    refused(sign_up("bob@example.com", "eve@example.com", STRONG), BAD_USERNAME);
     refused(sign_up("bob@example.com", "", "short"), SHORT_PASSWORD);
-    let bob = sign_up("bob@example.com", "Bob", PASSWORD).unwrap();
+    let bob = sign_up("bob@example.com", "Bob", STRONG).unwrap();
     let seen = authenticate(&on, &bob.access_token).unwrap();
     assert_eq!((bob.user.username.as_str(), seen.id, seen.token), ("bob", bob.user.id, visitor().token));
 }
@@ -143,12 +148,14 @@ fn a_user_reads_and_changes_only_their_own_account() {
 }
 
 #[test]
-fn changing_the_second_factor_needs_a_verified_address_and_a_recent_sign_in() {
+fn changing_the_second_factor_needs_a_proved_address_and_a_recent_sign_in() {
     let on = with_joe(service());
     let enroll = || EnrollTotpRequest { user_id: "1".into(), issuer: "Us".into() };
     let disable = || DisableTotpRequest { user_id: "1".into() };
     refused(on.call_as_user(&signed_in_joe(&on), enroll()), EMAIL_NOT_VERIFIED);
-    let joe = signed_in_joe(&on).verified(true);
+    refused(on.call_as_user(&signed_in_joe(&on).verified(true), enroll()), EMAIL_NOT_VERIFIED);
+    let joe = signed_in_joe(&on);
+    on.call_as_user(&joe, proof::mailed_token(&on, JOE)).unwrap();
     let app = on.call_as_user(&joe, enroll()).unwrap();
     let first_code = VerifyTotpRequest { user_id: "1".into(), code: logins::app_code(&app.secret, 1) };
     assert!(on.call_as_user(&joe, first_code).unwrap().success);

@@ -123,7 +123,7 @@ fn issuers_are_compared_whatever_their_providers_are_called() {
 #[test]
 fn the_owner_of_the_mailbox_locks_out_a_former_owner_who_signed_up_first() {
     let recoveries: [fn(&Sandbox); 2] =
-        [|on| reset_password(on, JOE), |on| drop(follow_link(on, &mailed_link(on, JOE, ""), "").unwrap())];
+        [|on| reset_password(on, JOE), |on| drop(take_over_by_link(on, &mailed_link(on, JOE, ""), "").unwrap())];
     for recover in recoveries {
         for has_password in [false, true] {
             let (on, provider) = with_provider();

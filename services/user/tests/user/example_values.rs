@@ -23,11 +23,17 @@ fn compare(documented: &Value, actual: &Value, changes: &mut Changes) {
     }
 }
 
+/// Sends an example's request as a client does, without the fields that have their default.
+fn call(on: &Sandbox, name: &str, request: Value) -> Result<Value> {
+    let endpoint = endpoints().into_iter().find(|endpoint| endpoint.name == name).unwrap();
+    on.call_json(name, endpoint.request_without_defaults(&(endpoint.request_from_json)(request)?)?)
+}
+
 /// Returns the token that the last of these calls mails. It repeats them, because reading the outbox changes later values.
 fn mailed(calls: &[(&str, Value)], length: usize) -> Value {
     let on = oidc::for_examples();
     for (endpoint, request) in calls {
-        on.call_json(endpoint, request.clone()).unwrap();
+        call(&on, endpoint, request.clone()).unwrap();
     }
     json!(words(&last_mail(&on), ".").find(|word| word.len() == length))
 }
@@ -48,7 +54,7 @@ fn the_random_values_in_the_examples_are_current() {
         let request: Value = serde_json::from_str(&request).unwrap();
         let endpoint = example.endpoint;
         calls.push((endpoint, request.clone()));
-        let reply = on.call_json(endpoint, request);
+        let reply = call(&on, endpoint, request);
         last_reply = reply.unwrap_or_else(|error| panic!("{}: {error}, after {changes:#?}", example.title));
         compare(&example.response, &last_reply, &mut changes);
     }

@@ -12,7 +12,7 @@ fn enabled() -> Sandbox {
 }
 
 fn sign_up(on: &Sandbox, email: &str, username: &str, session_id: &str) -> Result<SignInResponse> {
-    let request = SignUpRequest::default().email(email.into()).password(PASSWORD.into()).username(username.into());
+    let request = SignUpRequest::default().email(email.into()).password(STRONG.into()).username(username.into());
     on.call_as_user(&visitor(), request.guest_session(session_id.into()))
 }
 
@@ -38,7 +38,7 @@ fn a_guest_keeps_their_id_and_profile_but_not_their_session_when_they_sign_up() 
     assert_eq!(refresh(&on, &first.session_id).unwrap().user.email, "");
     let ada = sign_up(&on, ADA, "ada", &first.session_id).unwrap();
     assert_eq!((&ada.user.id, ada.user.verified, ada.user.profile["theme"].as_str()), (&seen.id, false, "dark"));
-    assert_eq!((proved(&on, &ada), login(&on, "ada", PASSWORD).unwrap().user_id), (String::new(), seen.id));
+    assert_eq!((proved(&on, &ada), login(&on, "ada", STRONG).unwrap().user_id), (String::new(), seen.id));
     refused(refresh(&on, &first.session_id), SESSION_ENDED);
     refused(read(&on, "", &first.user.username, ""), NOT_FOUND);
 
@@ -125,7 +125,7 @@ fn a_link_locks_out_whoever_signed_up_with_the_address_before_its_owner() {
         if is_scanned {
             verify_by_link(&on, JOE);
         }
-        let owner = follow_link(&on, &mailed_link(&on, JOE, ""), "").unwrap();
+        let owner = take_over_by_link(&on, &mailed_link(&on, JOE, ""), "").unwrap();
         assert_eq!((owner.user.id.as_str(), owner.user.verified, proved(&on, &owner).as_str()), ("1", true, JOE));
         refused(refresh(&on, &squatter.session_id), SESSION_ENDED);
         refused(sign_in(&on, PASSWORD), WRONG_CREDENTIALS);
@@ -148,9 +148,10 @@ fn a_link_does_not_bypass_a_second_factor_or_a_suspension() {
     let app = on.call(EnrollTotpRequest { user_id: "1".into(), issuer: String::new() }).unwrap();
     on.call(VerifyTotpRequest { user_id: "1".into(), code: logins::app_code(&app.secret, 1) }).unwrap();
     let token = mailed_link(&on, JOE, "");
-    refused(follow_link(&on, &token, ""), SECOND_FACTOR);
+    refused(take_over_by_link(&on, &token, ""), SECOND_FACTOR);
     refused(login(&on, "joe", PASSWORD), SECOND_FACTOR);
-    let request = SignInWithLinkRequest::default().token(token).totp_code(app.recovery_codes[1].clone());
+    let request =
+        SignInWithLinkRequest::default().token(token).remove_password(true).totp_code(app.recovery_codes[1].clone());
     on.call(SuspendRequest { user_id: "1".into(), lift: false }).unwrap();
     refused(on.call_as_user(&visitor(), request.clone()), SUSPENDED);
     on.call(SuspendRequest { user_id: "1".into(), lift: true }).unwrap();
@@ -161,7 +162,8 @@ fn a_link_does_not_bypass_a_second_factor_or_a_suspension() {
 fn a_link_signs_up_only_the_guest_who_both_asked_for_it_and_opened_it() {
     let on = enabled();
     let guest = guest(&on);
-    let id_after = |email, asked, opened| follow_link(&on, &mailed_link(&on, email, asked), opened).unwrap().user.id;
+    let id_after =
+        |email, asked, opened| take_over_by_link(&on, &mailed_link(&on, email, asked), opened).unwrap().user.id;
     let own = guest.session_id.as_str();
     assert_ne!(id_after("intruder@example.com", "", own), guest.user.id);
     assert_ne!(id_after("victim@example.com", own, ""), guest.user.id);

@@ -76,7 +76,7 @@ fn a_user_sees_and_unlinks_only_their_own_providers() {
 #[test]
 fn recovering_an_account_by_mail_unlinks_a_provider_that_an_impostor_linked() {
     let recoveries: [fn(&Sandbox); 2] =
-        [|on| reset_password(on, JOE), |on| drop(follow_link(on, &mailed_link(on, JOE, ""), "").unwrap())];
+        [|on| reset_password(on, JOE), |on| drop(take_over_by_link(on, &mailed_link(on, JOE, ""), "").unwrap())];
     for recover in recoveries {
         let (on, provider, squatter) = with_joe_signed_in();
         verify_by_link(&on, JOE);

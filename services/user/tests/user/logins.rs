@@ -26,8 +26,9 @@ fn a_session_lasts_seven_days_and_is_valid_only_in_its_own_account() {
 }
 
 #[test]
-fn an_unknown_user_and_a_wrong_password_are_answered_and_limited_alike() {
+fn an_unknown_user_and_a_wrong_password_are_answered_and_limited_alike_without_growing_waits() {
     let on = with_joe(service());
+    enable(&on, SignInOptions::default().growing_waits(Some(false)).refuse_common_passwords(Some(false)));
     refused(login(&on, "", PASSWORD), MISSING_FIELD);
     let in_progress = checked(&on);
     for _ in 0..5 {

@@ -111,8 +111,9 @@ fn only_the_newest_reset_code_works_and_only_once() {
 }
 
 #[test]
-fn a_code_is_invalid_after_it_expires_or_after_five_wrong_tries() {
+fn a_short_code_is_invalid_after_it_expires_or_after_five_wrong_tries() {
     let on = with_joe(service());
+    enable(&on, SignInOptions::default().growing_waits(Some(false)).refuse_common_passwords(Some(false)));
     for (expiration, wrong, waits) in [(0, 1, 1800), (60, 0, 60), (0, 5, 0)] {
         let code = code(&on, expiration);
         (0..wrong).for_each(|_| drop(refused(reset(&on, JOE, "wrong"), BAD_TOKEN)));

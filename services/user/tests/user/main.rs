@@ -183,6 +183,12 @@ fn follow_link(on: &Sandbox, token: &str, session_id: &str) -> Result<SignInResp
     on.call_as_user(&visitor(), SignInWithLinkRequest::default().token(token.into()).session_id(session_id.into()))
 }
 
+/// Follows a link as a user who has agreed that it removes the account's password.
+fn take_over_by_link(on: &Sandbox, token: &str, session_id: &str) -> Result<SignInResponse> {
+    let request = SignInWithLinkRequest::default().token(token.into()).session_id(session_id.into());
+    on.call_as_user(&visitor(), request.remove_password(true))
+}
+
 /// Verifies an address by fetching its verification link without a session, as a mail scanner does.
 fn verify_by_link(on: &Sandbox, email: &str) {
     on.call(SendVerificationEmailRequest::default().email(email.into())).unwrap();

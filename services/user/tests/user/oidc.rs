@@ -74,7 +74,7 @@ pub fn reset_password(on: &Sandbox, email: &str) {
     on.call(SendPasswordResetEmailRequest::default().email(email.into())).unwrap();
     let mail = last_mail(on);
     let code = mail.lines().nth(2).unwrap();
-    let [email, code, new_password, confirm_password] = [email, code, PASSWORD, PASSWORD].map(String::from);
+    let [email, code, new_password, confirm_password] = [email, code, STRONG, STRONG].map(String::from);
     on.call(ResetPasswordRequest { email, code, new_password, confirm_password }).unwrap();
 }
 
@@ -146,7 +146,7 @@ fn a_password_reset_through_an_unverified_address_unlinks_provider_identities() 
     assert_eq!(sign_in_with(&on, &provider, json!({"email_verified": false})).unwrap().id, id);
     update(&on, &id, "", JOE).unwrap();
     reset_password(&on, JOE);
-    assert_eq!(sign_in(&on, PASSWORD).unwrap().user.id, id);
+    assert_eq!(sign_in(&on, STRONG).unwrap().user.id, id);
     assert_ne!(sign_in_with(&on, &provider, json!({})).unwrap().id, id);
 }
 

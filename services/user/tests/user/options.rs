@@ -44,6 +44,7 @@ fn options_are_read_back_as_they_were_set() {
         enable(&on, options.clone());
         assert_eq!(on.call(GetSignInOptionsRequest::default()).unwrap().options, options);
     }
+    let rows = on.dump();
     for url in ["http://example.com/", "https://example.com/#in", "javascript:alert(1)", "https://example.com/a b"] {
         refused(
             on.call(SetSignInOptionsRequest::default().options(everything().magic_link_urls(vec![url.into()]))),
@@ -51,7 +52,7 @@ fn options_are_read_back_as_they_were_set() {
         );
     }
     assert!(on.call(SetSignInOptionsRequest::default().options(everything().session_seconds(299))).is_err());
-    assert_eq!(on.row_count(), 0);
+    assert_eq!(on.dump(), rows);
 }
 
 #[test]
@@ -74,7 +75,7 @@ fn every_kind_of_session_has_the_configured_length() {
 #[test]
 fn each_renewal_restarts_the_lifetime_of_a_sliding_session() {
     let on = with_joe(service());
-    enable(&on, everything().session_seconds(30 * DAY as i64));
+    enable(&on, everything().session_seconds(30 * DAY as i64).max_session_seconds(365 * DAY as i64));
     let (used, unused) = (login(&on, "joe", PASSWORD).unwrap(), login(&on, "joe", PASSWORD).unwrap());
     for _ in 0..3 {
         on.advance(secs(30 * DAY - 1));
@@ -101,7 +102,7 @@ fn extending_a_magic_link_session_does_not_mark_it_as_opened_with_the_password()
         on.advance(secs(6 * DAY));
         refresh(&on, &by_link.id).unwrap();
     }
-    follow_link(&on, &mailed_link(&on, JOE, ""), &by_link.id).unwrap();
+    take_over_by_link(&on, &mailed_link(&on, JOE, ""), &by_link.id).unwrap();
     refused(login(&on, "joe", PASSWORD), WRONG_CREDENTIALS);
 }
 
@@ -121,6 +122,6 @@ fn users_delete_only_themselves_within_ten_minutes_of_signing_in_and_each_deleti
     delete_as(&on, &late, "1").unwrap();
     refused(read(&on, "", "", JOE), NOT_FOUND);
     on.call(DeleteRequest { id: "2".into() }).unwrap();
-    let event = |id| json!({"topic": "deleted", "message": {"event": "delete", "id": id}, "key": id});
+    let event = |id| json!({"topic": "deleted", "message": {"event": "delete", "id": id}, "key": id, "delay_ms": 0, "at": null});
     assert_eq!(on.sent().into_iter().map(|message| message.request).collect::<Vec<_>>(), [event("1"), event("2")]);
 }

@@ -15,7 +15,7 @@ pub fn mailed_token(on: &Sandbox, email: &str) -> VerifyEmailRequest {
 fn reset(on: &Sandbox) {
     let [email, subject, text_content] = [JOE, "Hi", "$code"].map(String::from);
     on.call(SendPasswordResetEmailRequest { email, subject, text_content, ..Default::default() }).unwrap();
-    let [email, new_password, confirm_password] = [JOE, PASSWORD, PASSWORD].map(String::from);
+    let [email, new_password, confirm_password] = [JOE, STRONG, STRONG].map(String::from);
     on.call(ResetPasswordRequest { email, code: last_mail(on), new_password, confirm_password }).unwrap();
 }
 
@@ -47,7 +47,7 @@ fn a_token_proves_the_address_only_in_a_session_opened_with_the_password() {
 fn a_reset_verifies_and_proves_the_address() {
     let on = with_joe(service());
     reset(&on);
-    let joe = signed_in_joe(&on);
+    let joe = authenticate(&on, &sign_in(&on, STRONG).unwrap().access_token).unwrap();
     assert_eq!((joe.verified, joe.proved_email.as_str()), (true, JOE));
 }
 
@@ -111,7 +111,7 @@ fn a_session_from_before_format_5_does_not_count_as_opened_by_the_password() {
     let owner = redeem(&on, &magic_token(&on), "").unwrap();
     as_stored_in_format_4(&on, "1");
     enable(&on, everything());
-    follow_link(&on, &mailed_link(&on, JOE, ""), &owner.id).unwrap();
+    take_over_by_link(&on, &mailed_link(&on, JOE, ""), &owner.id).unwrap();
     refused(refresh(&on, &squatter.session_id), SESSION_ENDED);
     refused(sign_in(&on, PASSWORD), WRONG_CREDENTIALS);
 }
@@ -121,14 +121,14 @@ fn a_password_session_can_still_prove_the_address_after_a_renewal_and_a_change_o
     let on = with_joe(service());
     enable(&on, everything());
     reset(&on);
-    let joe = sign_in(&on, PASSWORD).unwrap();
+    let joe = sign_in(&on, STRONG).unwrap();
     for _ in 0..2 {
         on.advance(secs(6 * 86_400));
         refresh(&on, &joe.session_id).unwrap();
     }
     update(&on, "1", "", "boss@example.com").unwrap();
     follow_link(&on, &mailed_link(&on, "boss@example.com", ""), &joe.session_id).unwrap();
-    login(&on, "joe", PASSWORD).unwrap();
+    login(&on, "joe", STRONG).unwrap();
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn a_link_reports_that_it_removed_the_password() {
     let on = with_joe(service());
     enable(&on, everything());
     for is_first in [true, false] {
-        assert_eq!(follow_link(&on, &mailed_link(&on, JOE, ""), "").unwrap().password_removed, is_first);
+        assert_eq!(take_over_by_link(&on, &mailed_link(&on, JOE, ""), "").unwrap().password_removed, is_first);
     }
     refused(sign_in(&on, PASSWORD), WRONG_CREDENTIALS);
 }

@@ -101,7 +101,7 @@ fn anything_but_consent_stops_a_sign_up_and_only_a_refusal_is_shown() {
 fn existing_and_imported_users_are_not_new_and_both_topics_get_deletions() {
     let on = with_joe(service());
     let code = hook(&on, "check", Ok(json!({})));
-    follow_link(&on, &mailed_link(&on, JOE, ""), "").unwrap();
+    take_over_by_link(&on, &mailed_link(&on, JOE, ""), "").unwrap();
     let ada = ImportedUser::default().id("2".into()).email("ada@example.com".into());
     on.call(ImportRequest::default().users(vec![ada])).unwrap();
     on.call(DeleteRequest { id: "2".into() }).unwrap();

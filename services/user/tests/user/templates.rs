@@ -25,10 +25,10 @@ fn a_visitor_resets_a_password_with_the_built_in_mail() {
 
     on.advance(secs(60));
     let code = mail.text.lines().nth(2).unwrap();
-    let [email, code, new_password, confirm_password] = [JOE, code, "Password2", "Password2"].map(String::from);
+    let [email, code, new_password, confirm_password] = [JOE, code, STRONG, STRONG].map(String::from);
     on.call_as_user(&visitor(), ResetPasswordRequest { email, code, new_password, confirm_password }).unwrap();
     refused(authenticate(&on, &before.access_token), SESSION_ENDED);
-    sign_in(&on, "Password2").unwrap();
+    sign_in(&on, STRONG).unwrap();
 }
 
 #[test]

@@ -4,14 +4,14 @@ use crate::api::*;
 use crate::service::keys;
 use sdk::Service;
 
-const ID: &str = "5f63acb9-575b-4369-a150-c4116aa3ce2a";
+const ID: &str = "1686c90f-0a98-411b-9eb6-c900f27536be";
 const EMAIL: &str = "ada@example.com";
-const FIRST_SESSION: &str = "7YNPe5IXWbd5gFnx3Ftn6hF10GtzR5bWdrlUiXyg9u4VdyKKeTJmeeYqdtIg5f10BxGZ6pLuRwj2fHbGCSLoZN\
-    cjaEvB67ezPs5i2pwm7YJ79s4sCbLZXy2ZHt2kuKy4";
-const FIRST_SIGNATURE: &str = "g5OV37cJ-lEN-aqMXbuIu75x4ODMvJ7Zm9takIRSXHw";
-const SECOND_SESSION: &str = "7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du\
-    11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN";
-const SECOND_SIGNATURE: &str = "zHiSS1TEWMqSz9_ABueEJb3KTJ4_X99KkSo3TlKFk8k";
+const FIRST_SESSION: &str = "69BuC1ufyv8sp6pWRJueIBQ7Rh4RNfkYX8NGMSp6qDvEp9LFyUBJywHzpzt0aNajL45BQKh2Qko4wtrpOt6320\
+    qeEFkEPMfmm9ja5ZRsEMMnhJqusEjICIvpmN8LWPWK";
+const FIRST_SIGNATURE: &str = "TPMoxyO_0m7UeUN7fBOq79b2kfRLo_groW6vgpA7ivA";
+const SECOND_SESSION: &str = "69BuC1ufyv8sp6pWRJueIBUQUxjTbga9JtNoUa6jXhFxsYMM0Q8Fbtlfh3uGlDcyAs0NJkjb8nHZlFSlsEzgOu\
+    rIQdHaSEizqwPEtEQPmDsQwwShLYKm6zjxSibXEIpA";
+const SECOND_SIGNATURE: &str = "kUkHYn5QGEdzQXF9Cn6Qvt_jX3AQJgs35EvBxC-Grak";
 
 pub fn add(service: Service) -> Service {
     let ada =

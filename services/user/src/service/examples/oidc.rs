@@ -12,10 +12,10 @@ const PAGE: &str = "https://photos.example.com/";
 pub const VERIFIER: &str = "use-32-random-bytes-in-url-safe-base64-here";
 const CHALLENGE: &str = "4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4";
 pub const STATE: &str = "example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo";
-pub const GRACE_ID: &str = "6c7065fa-03f8-4250-a1ef-268c86287497";
-pub const SESSION: &str = "20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzum\
-    RK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS";
-const SIGNATURE: &str = "IKGb0FaAMZCyjHv46dpfpcvtczDpl_kf4cjuJnVgHw4";
+pub const GRACE_ID: &str = "c31de75c-8c1c-4b44-8c7c-8e3ee8923e93";
+pub const SESSION: &str = "60qvoKo2TsxhwOMrJB11F0JHllN0LwsaSF0CHtcJ7iehk14Q4jI4lMrMgS5rNm8R7cgAt3Am98HJCFEE3zewku\
+    jgtGpw5ybHkzSFFLlGeR4Dl5Hj8vI6RKWUH6aDySR7";
+const SIGNATURE: &str = "fINW0CAbjPB1OnRMtHELau2tikMMYTZ27uH5PHex8RM";
 
 pub fn add(service: Service) -> Service {
     let (name, issuer, client_id) = (String::from(NAME), String::from(ISSUER), String::from(CLIENT_ID));

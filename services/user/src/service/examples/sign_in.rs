@@ -8,14 +8,14 @@ use crate::service::keys;
 use sdk::Service;
 
 const EMAIL: &str = "lin@example.com";
-const GUEST_ID: &str = "a0c5618d-e46d-4aa7-b88e-7cd83f61d37a";
-const GUEST_SESSION: &str = "1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3z\
-    nOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks";
-const GUEST_SIGNATURE: &str = "dpoYe0_T5iWx20ZFoOwBEGaiVd74UkqI04vjlaSbAq4";
-const LINK_TOKEN: &str = "bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4";
-const LINK_SESSION: &str = "1KxUbvqdl5sD1G8UHqX0asQPGDhz3OQXTaSMrmwAkTUuyrnZUCWBn8eibdc1I7lnXH0ecvOEXZZbM3fW7gUN04\
-    WE8gVZkh7GXFg2tWBfvzowEguVy6XzLTdCuc4KahQw";
-const LINK_SIGNATURE: &str = "gfsOKQgIe2E6xPm7sHekW4BJS78SeefPxzgGscNimlY";
+const GUEST_ID: &str = "60e5ef71-29ed-4a67-809d-c955ef657d30";
+const GUEST_SESSION: &str = "1igl6FhyKQq8eaCxGCRma6IjCEpH2HNGa4UDcwUe1fu1O8xixABlOvpsdAiwnKAxsKQ3JnacyO9xGtuXwi5yab\
+    UCdm3T6L280cqMproORhFv4NnLR8o77EyWlGN12I4B";
+const GUEST_SIGNATURE: &str = "QmWo2J7A9bDu7lW5-N_rjAQjaBiVTarx6ERs3fZJB-g";
+const LINK_TOKEN: &str = "bGluQGV4YW1wbGUuY29t.iwJWCZzSJt9G3ulFztnrnX7zNF7wrKMLLDbCAHuHrEz";
+const LINK_SESSION: &str = "1igl6FhyKQq8eaCxGCRma6bzftj0C9RJodbp9MrGPg7a9ZfmlmHJaJnjsfQ0Ej9PhPMxyopUYUh8Q9T4m4mOtj\
+    WUCIfHanrNPohb4hBv5mOXiO8eXlzuN2EOd47IZgVU";
+const LINK_SIGNATURE: &str = "xsZOGUKO2vS6I6xUYlaKd5lyRptiSG30Ttg37SLheOM";
 
 pub fn add(service: Service) -> Service {
     let options =
