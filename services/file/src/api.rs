@@ -42,6 +42,7 @@ pub const MISSING_BOTH: Reason = Reason::bad_request("missing_path_and_project")
 
 /// The hints that accompany these errors. Their wording may change.
 pub const HINTS: &[(Reason, &str)] = &[
+    (MISSING_BOTH, "Give the path to delete. The path / deletes the whole project."),
     (NOT_FOUND, "The project has no file at this path. file.List shows its files."),
     (
         CHANGED,

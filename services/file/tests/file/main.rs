@@ -100,6 +100,21 @@ fn folders_are_listed_and_deleted_by_whole_segments() {
 }
 
 #[test]
+fn a_whole_project_is_deleted_only_by_the_path_slash() {
+    let files = files();
+    let save = r#"{"file": {"project": "site", "path": "a.txt", "content": "a"}}"#;
+    files.call_json("Save", save.parse().unwrap()).unwrap();
+    for request in
+        [r#"{"project": "site"}"#, r#"{"project": "site", "path": ""}"#, r#"{"project": "site", "path": null}"#]
+    {
+        let error = files.call_json("Delete", request.parse().unwrap()).unwrap_err();
+        assert!(error.is(&MISSING_PATH) && error.detail.contains("Use /"), "{error}");
+    }
+    files.call(DeleteRequest { project: "site".into(), path: "/".into(), ..Default::default() }).unwrap();
+    assert_eq!(files.row_count(), 0);
+}
+
+#[test]
 fn a_large_file_is_uploaded_in_parts_and_appears_only_when_complete() {
     let files = files();
     let content: Vec<u8> = (0..2 * PIECE_BYTES + 100).map(|n| (n / 7) as u8).collect();

@@ -18,7 +18,6 @@ use service_support_guest::run::{Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
 use wire::endpoint::property::Property;
-use wire::failed_at::FailedAt;
 
 /// How much of an error response's body is quoted.
 const QUOTED_CHARS_MAX: usize = 1000;
@@ -99,7 +98,7 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
 /// Turns the function's response into the reply of `Call`.
 pub fn reply(response: HttpResponse, any_status: bool) -> Result<CallResponse> {
     let status = Some(response.status);
-    let with_status = |error| FailedAt::attach(error, |at| at.status = status);
+    let with_status = |error: Error| error.with_failed_at(|at| at.status = status);
     let response = if any_status { response } else { succeeded(response).map_err(with_status)? };
     let reply = CallResponse::default().status(any_status.then_some(response.status.into()));
     let is_json = response.headers.iter().any(|header| header.name == "content-type" && is_json(&header.value));

@@ -18,7 +18,6 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::{BAD_FIELD, UNKNOWN_FIELD};
-use wire::failed_at::FailedAt;
 
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
 
@@ -107,7 +106,7 @@ impl Compiled {
         fill_defaults(&self.request_schema.root, &mut request, Defaults::All);
         let request = Value::Object(request);
         let Some(problem) = self.request.problem(request.clone()) else { return Ok(request) };
-        Err(FailedAt::attach(BAD_FIELD.refuse(problem), |at| at.fields = self.request.bad_fields(request)))
+        Err(BAD_FIELD.refuse(problem).with_failed_at(|at| at.fields = self.request.bad_fields(request)))
     }
 
     /// Fails unless a reply fits its schema.
@@ -124,7 +123,7 @@ impl Compiled {
         if has_acted {
             // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
             let status = Some(refusal.code);
-            refusal = FailedAt::attach(refusal, |at| at.status = status);
+            refusal = refusal.with_failed_at(|at| at.status = status);
         }
         Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)))
     }
@@ -137,7 +136,7 @@ impl Compiled {
         // A limit that `asUser` has reached is declared elsewhere, for example by a table.
         let is_limit = options["isLimit"].as_bool().unwrap_or_default();
         let code = if is_limit { LIMIT_REACHED.code } else { *self.errors.get(&reason).ok_or_else(undeclared)? };
-        // The detail may quote the caller, and a control character could start a `FailedAt`.
+        // The detail may quote the caller, and a control character could disturb a log or a terminal.
         let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
         Ok(with_options(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &options))
     }
@@ -151,10 +150,7 @@ fn misfit(problem: &str) -> Error {
 fn with_options(mut refusal: Error, options: &Value) -> Error {
     // The cast turns a time that has already passed into 0, and limits a wait to 49 days.
     refusal.retry_after_ms = options["retryAfterMs"].as_f64().unwrap_or_default().ceil() as u32;
-    match options.get("data") {
-        Some(data) => FailedAt::attach(refusal, |at| at.data = Some(data.clone())),
-        None => refusal,
-    }
+    refusal.with_data(options.get("data").cloned())
 }
 
 /// The declarations that apply to one call.

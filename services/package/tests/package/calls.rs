@@ -8,7 +8,6 @@ use service_support_guest::http::HttpResponse;
 use service_support_guest::testing::{engine, responded};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wire::failed_at::FailedAt;
 
 /// An installation whose code makes one payment, and then refuses if the request says so. `Echo` returns its request.
 struct Installed {
@@ -185,13 +184,13 @@ fn an_endpoint_gets_the_fields_that_a_built_in_service_sends_without_declaring_t
 fn a_refusal_keeps_its_wait_and_its_data() {
     let refuse = |rooms: &Installed, options: Value| {
         let request = json!({"refuse": true, "options": options}).to_string();
-        FailedAt::detach(rooms.package.call(book(json!({"errors": {"taken": 409}}), &request)).unwrap_err())
+        rooms.package.call(book(json!({"errors": {"taken": 409}}), &request)).unwrap_err()
     };
     let rooms = Installed::new();
     for _ in 0..2 {
-        let (error, attached) = refuse(&rooms, json!({"retryAfterMs": 1500.5, "data": {"by": "a\u{1e}{}"}}));
+        let error = refuse(&rooms, json!({"retryAfterMs": 1500.5, "data": {"by": "a\u{1e}{}"}}));
         assert_eq!((error.code, error.retry_after_ms, &*error.detail), (409, 1501, "it is taken"));
-        assert_eq!((attached.data, rooms.payments()), (Some(json!({"by": "a\u{1e}{}"})), (1, 1)));
+        assert_eq!((error.data.map(|data| *data), rooms.payments()), (Some(json!({"by": "a\u{1e}{}"})), (1, 1)));
     }
-    assert_eq!(refuse(&Installed::new(), json!({"retryAfterMs": -5})).0.retry_after_ms, 0);
+    assert_eq!(refuse(&Installed::new(), json!({"retryAfterMs": -5})).retry_after_ms, 0);
 }

@@ -8,7 +8,6 @@ use sdk::{EndUser, Error, Reason, Result};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::sync::Arc;
-use wire::failed_at::FailedAt;
 
 const FORBIDDEN: Reason = Reason::forbidden("forbidden");
 /// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
@@ -49,7 +48,7 @@ pub trait Contract: Send + Sync {
 /// Returns whether a stored response is the refusal of an endpoint that has had no effect.
 pub(crate) fn is_plain_refusal(response: &HttpResponse) -> bool {
     let refusal = || wire::endpoint::decode::<Error>(&response.body.0);
-    response.status == REFUSED && refusal().is_ok_and(|refusal| FailedAt::detach(refusal).1.status.is_none())
+    response.status == REFUSED && refusal().is_ok_and(|refusal| refusal.failed_status().is_none())
 }
 
 /// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.

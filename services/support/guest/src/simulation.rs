@@ -20,7 +20,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 use wire::Outcome;
 use wire::error::reasons::{ID_REUSED, NO_LEADER};
-use wire::failed_at::FailedAt;
 
 /// Each program, with the effects that it may end with.
 const PROGRAMS: [(&str, &[&str]); 12] = [
@@ -84,7 +83,7 @@ impl State {
         };
         self.effects.extend(reply.is_ok().then(|| format!("{endpoint} {}", key.0.trim_end_matches(char::is_numeric))));
         // This endpoint refuses after it has had its effect.
-        let late = || FailedAt::attach(Reason::conflict("late").because(""), |at| at.status = Some(409));
+        let late = || Reason::conflict("late").because("").with_failed_at(|at| at.status = Some(409));
         let reply = if endpoint == "Book" { Err(late()) } else { reply };
         self.records.insert(key, (json, reply.clone()));
         reply
@@ -301,7 +300,7 @@ fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String
             let kept = sandbox.call(Extend::<World> { invocation, ..Default::default() }).unwrap();
             world.lock().records.retain(|(_, id), (_, reply)| {
                 let id = format!(" guest {}", Invoker::split(id).1);
-                let has_acted = reply.clone().err().is_none_or(|error| FailedAt::detach(error).1.status.is_some());
+                let has_acted = reply.clone().err().is_none_or(|error| error.failed_status().is_some());
                 kept.contains(&id) || has_acted && kept.contains(&unless_refused(&id))
             });
         }

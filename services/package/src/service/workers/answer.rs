@@ -51,7 +51,7 @@ fn as_of_script(refusal: WorkerRefusal) -> Vec<u8> {
     json!([texts[0], texts[1], options]).to_string().into_bytes()
 }
 
-/// The text may quote the caller, and a control character could start a `FailedAt`.
+/// The text may quote the caller, and a control character could disturb a log or a terminal.
 fn printable(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max).map(|c| if c.is_control() && c != '\n' { ' ' } else { c }).collect()
 }

@@ -23,7 +23,6 @@ use sdk::Error;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use wire::Outcome;
-use wire::failed_at::FailedAt;
 
 /// The most bytes of observations in a journal.
 pub const OBSERVED_BYTES_MAX: usize = 1 << 20;
@@ -88,7 +87,7 @@ enum Rejection {
 impl Rejection {
     fn of(error: &Error) -> Option<Rejection> {
         // The endpoint of a package marks a refusal that follows an effect, which a new request id would repeat.
-        if FailedAt::detach(error.clone()).1.status.is_some() && !Mutant::RenewAfterEffect.is_on() {
+        if error.failed_status().is_some() && !Mutant::RenewAfterEffect.is_on() {
             return None;
         }
         // An exception of an actor is stored like a refusal, but that of a function is not.
