@@ -4,7 +4,6 @@ use super::children::{Args, CANCEL, ENDED, START, UNDO, message};
 use super::journal::*;
 use super::messages::TurnContext;
 use super::name_and_id;
-use super::review::Review;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Message};
 use sdk::prelude::*;

@@ -2,7 +2,6 @@
 //! and rows, so no serde name may change.
 
 use super::code_changes::CodeChanges;
-use super::review::Review;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Entry};
 use sdk::prelude::*;
@@ -121,6 +120,19 @@ pub struct State {
     /// Why no replay can show that the history of a migrated run keeps its meaning. A forced retry clears it.
     #[serde(skip_serializing_if = "is_default")]
     pub doubt: String,
+}
+
+/// How far the [check](super::review) of a migrated run has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Review {
+    /// The run is not migrated.
+    #[default]
+    None,
+    /// The check is made at the run's next turn or, if it has failed, at its retry.
+    Requested,
+    Passed,
+    Stopped,
 }
 
 /// How far a cancellation with `undo` has come.

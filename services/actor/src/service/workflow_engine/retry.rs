@@ -2,7 +2,6 @@
 
 use super::journal::*;
 use super::messages::TurnContext;
-use super::review::Review;
 use crate::api::runs::*;
 use sdk::prelude::*;
 

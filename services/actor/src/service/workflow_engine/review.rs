@@ -26,19 +26,6 @@ const CHECKS_AT_ONCE: usize = 4;
 const BUSY_RETRIES: usize = 100;
 const BUSY_WAIT: Duration = Duration::from_millis(100);
 
-/// How far the check of a migrated run has come.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Review {
-    /// The run is not migrated.
-    #[default]
-    None,
-    /// The check is made at the run's next turn or, if it has failed, at its retry.
-    Requested,
-    Passed,
-    Stopped,
-}
-
 impl State {
     pub fn is_migrated(&self) -> bool {
         self.review != Review::None

@@ -4,8 +4,7 @@
 //! needed. [`moves`](super::moves) decides when a run may change its version.
 
 use super::code_changes::Differences;
-use super::journal::{Journal, Kind, Pin, State, Status};
-use super::review::Review;
+use super::journal::{Journal, Kind, Pin, Review, State, Status};
 use crate::api::*;
 use crate::service::classes;
 use sdk::prelude::*;
