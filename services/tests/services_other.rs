@@ -106,6 +106,8 @@ mod support_markets;
 mod support_network;
 #[path = "../support/query/tests/query.rs"]
 mod support_query;
+#[path = "../support/query/tests/type_changes.rs"]
+mod support_query_type_changes;
 #[path = "../support/rules/tests/rules.rs"]
 mod support_rules;
 #[path = "../support/smtp/tests/smtp.rs"]

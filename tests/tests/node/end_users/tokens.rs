@@ -32,7 +32,7 @@ async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_re
         match path {
             "user/Logout" => call(&user, path, session.clone()).await?,
             "user/LogoutAll" => call(&operator, path, json!({"user_id": id})).await?,
-            "user/Suspend" => call(&operator, path, json!({"user_id": id, "suspended": true})).await?,
+            "user/Suspend" => call(&operator, path, json!({"user_id": id})).await?,
             "user/Delete" => call(&operator, path, json!({"id": id})).await?,
             _ => call(&operator, path, json!({"id": token_id})).await?,
         };
