@@ -9,6 +9,6 @@ export const reward = workflow(async (flow, { user, email }) => {
     return response.json();
   };
   const card = await flow.step("order the card", order);
-  await flow.step("record it", () => commons.call("db", "Create", { table: "rewards", record: { user, card: card.id } }));
+  await flow.step("record it", () => commons.call("db", "Create", { table: "app/rewards", record: { user, card: card.id } }));
   return "sent";
 });

@@ -12,5 +12,5 @@ export default async (t) => {
   // A run whose order is in doubt waits for the support team.
   if (status === "failed") return t.ok(error.includes("order the card"), error);
   t.equal(status, "completed");
-  t.equal((await t.as(ann).db.read({ table: "rewards" })).records.map((one) => one.card), ["card-1"]);
+  t.equal((await t.as(ann).db.read({ table: "app/rewards" })).records.map((one) => one.card), ["card-1"]);
 };

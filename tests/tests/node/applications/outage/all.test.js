@@ -153,7 +153,7 @@ export async function aTriggerStopsWhenARetryWouldOnlyRepeatItsRequest(t) {
   const depot = await open(t);
   const source = `export default async () => {
     const { ok } = await fetch("https://depot.example/", { method: "POST", body: "tea" });
-    await commons.wallet.credit({ amount: ok ? 1 : 2, reference: "points" });
+    await commons.cache.increment({ key: "points", value: ok ? 1 : 2 });
     if (!ok) throw new Error("the depot is down");
   }`;
   await t.owner.function.deploy({ name: "points", runtime: "js", source, topic: "orders", backoff_ms: 60_000 });

@@ -6,7 +6,7 @@ export default (t) => t.withoutFaults(async () => {
   t.equal(await relay("db", "Count", { table: "items" }), { reason: "bad_table" });
 
   const page = t.as(await t.createUser("ann"));
-  await t.rejects(page.db.count({ table: "items" }), "bad_table");
+  await t.rejects(page.db.count({ table: "items" }), "not_allowed");
   await t.rejects(t.owner.db.read({ table: "shop/items", id: "" }), "bad_id");
   const { record } = await page.db.create({ table: "shop/items", record: { n: 1 }, returning: true });
   t.equal(record.n, 1);

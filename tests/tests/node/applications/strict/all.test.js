@@ -50,8 +50,9 @@ export async function expected(t) {
 }
 
 export async function forgotten(t) {
-  await start(t, "careless");
-  await t.advance("2h");
+  const run = await start(t, "careless");
+  await t.advance("1m");
+  t.equal((await run.status()).status, "running");
 }
 
 export async function absent(t) {

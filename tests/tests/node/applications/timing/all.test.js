@@ -20,7 +20,7 @@ export async function aSignalAfterTwoHours(t) {
   await t.advance("6h");
   for (const id of ids) {
     const { status, result, warnings } = await workflow.status({ name, id });
-    const unused = [null, "slept"].includes(results[id]) ? ['the run ended without using these signals: "a"'] : [];
+    const unused = results[id] === null ? ['the run ended without using these signals: "a"'] : [];
     t.equal([status, result, warnings], ["completed", results[id], unused], id);
   }
 }
