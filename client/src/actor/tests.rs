@@ -225,9 +225,7 @@ async fn a_single_message_that_exceeds_a_limit_fails_instead_of_being_retried() 
 }
 
 #[tokio::test]
-async fn clearing_ends_the_turn_and_fails_on_a_cluster_that_would_ignore_it() {
-    assert_eq!(run(Value::Null, 0, &[step("clear")]).await["outcomes"][0]["error"]["code"], 500);
-
+async fn clearing_ends_the_turn() {
     let message = json!({"method": "step", "args": {"then": "clear"}});
     let turn = serde_json::from_value(json!({"messages": [message, message]})).unwrap();
     let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));

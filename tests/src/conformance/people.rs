@@ -15,7 +15,7 @@ pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
         ("user", endpoint) => user(http, endpoint, request).await?,
         (service @ ("notes" | "lists" | "comments" | "contact"), endpoint) => {
             let name = service.trim_end_matches('s');
-            let id = call(http, service, "Create", record()).await?[name]["id"].clone();
+            let id = call(http, service, "Create", record(service)).await?[name]["id"].clone();
             match endpoint {
                 "Create" | "List" => {}
                 "Update" => request[name]["id"] = id,
@@ -27,11 +27,15 @@ pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
     Ok(())
 }
 
-/// Returns a record that suits any of these services. Each service ignores the fields that it does not know.
-fn record() -> Value {
+/// Returns a record of the service that has an item in each of its lists.
+fn record(service: &str) -> Value {
     let entries = json!([{"label": "home"}]);
-    json!({"name": "joe", "text": "a", "items": ["a"],
-        "phones": entries, "emails": entries, "links": entries, "addresses": entries, "social_medias": entries})
+    match service {
+        "contact" => json!({"name": "joe", "phones": entries, "emails": entries, "links": entries,
+            "addresses": entries, "social_medias": entries}),
+        "lists" => json!({"name": "joe", "items": ["a"]}),
+        _ => json!({"text": "a"}),
+    }
 }
 
 /// The examples build on each other: `Create` creates joe, and `Update` changes his email address.

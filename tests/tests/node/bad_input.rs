@@ -27,24 +27,6 @@ impl Endpoint {
     fn id(&self) -> String {
         format!("{}.{}", self.service, self.name.to_lowercase())
     }
-
-    /// Returns a request that sets one field. A field that needs the edition goes to the database of [`add_database`].
-    fn request(&self, field: &str, value: &Value) -> Value {
-        let is_new =
-            ["where", "params", "on", "returning", "increment", "add", "remove", "keep_stamps"].contains(&field);
-        match self.id().as_str() {
-            "db.create" | "db.update" | "db.delete" | "db.batch" if is_new => json!({"table": "exact/t", field: value}),
-            "db.transact" if is_new => json!({"database": "exact", field: value}),
-            _ => json!({field: value}),
-        }
-    }
-}
-
-async fn add_database(node: &Node) -> Result<()> {
-    let schema = json!({"database": "exact", "edition": 2027, "tables": {"t": {}}});
-    let reply = node.caller().call("/v1/db/SetSchema", &schema).await?;
-    ensure!(reply.code == 200, "{}", reply.text());
-    Ok(())
 }
 
 async fn endpoints(node: &Node) -> Result<Vec<Endpoint>> {
@@ -74,8 +56,12 @@ async fn endpoints(node: &Node) -> Result<Vec<Endpoint>> {
             // A field that takes any JSON has no wrong type.
             let is_typed =
                 |schema: &Value| ["type", "$ref", "anyOf", "oneOf", "enum"].iter().any(|key| !schema[key].is_null());
+            let kind_of = |name: &str, schema: &Value| match (service.as_str(), name) {
+                ("db", "id") => "id".to_string(),
+                _ => type_name(schema),
+            };
             let typed = fields.iter().filter(|(_, schema)| is_typed(schema));
-            let fields = typed.map(|(name, schema)| (name.clone(), type_name(schema))).collect();
+            let fields = typed.map(|(name, schema)| (name.clone(), kind_of(name, schema))).collect();
             let name = endpoint["name"].as_str().context("the endpoint has no name")?.to_string();
             let binary = endpoint["body_bytes_max"].as_u64().context("the endpoint has no body limit")? as usize;
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
@@ -169,6 +155,8 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
         "string" => {
             vec![(json!(5), "string"), (json!({"a": 1}), "string"), (json!(["a"]), "string"), (json!(true), "string")]
         }
+        // The id of a record may also be an integer that JavaScript keeps exactly.
+        "id" => [json!(1.5), json!(1_u64 << 53), json!(["a"]), json!(true)].map(|value| (value, "string")).into(),
         "integer" => vec![
             (json!("five"), "integer"),
             (json!(1.5), "integer"),
@@ -195,7 +183,6 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_http() -> Result<()> {
     let node = node_with_started_shards().await?;
-    add_database(&node).await?;
     let before = state(&node).await?;
     let http = node.caller();
     for endpoint in endpoints(&node).await? {
@@ -204,7 +191,7 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
             let wrong = wrong_values(kind);
             ensure!(!wrong.is_empty(), "{path}: no wrong value is known for {field} of type {kind}: add a row");
             for (value, word) in wrong {
-                let reply = http.call(&path, &endpoint.request(field, &value)).await?;
+                let reply = http.call(&path, &json!({field: value})).await?;
                 let error = assert_rejected(&reply, &format!("{path} {field} = {value}"), 400, "bad_body")?;
                 check_detail_contains(&error, &[field, word])?;
                 assert_eq!(error["id"], json!(endpoint.id()));
@@ -284,8 +271,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
     node.check_no_panic()
 }
 
-/// Empty bodies and unknown fields are well-formed, so the service decides what is missing. A rejected call must write
-/// nothing.
+/// An empty body is well-formed, so the service decides what is missing. A rejected call must write nothing.
 #[tokio::test]
 async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<()> {
     let node = node_with_started_shards().await?;
@@ -299,8 +285,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote data");
             continue;
         }
-        // Send the unknown field first, while the data is unchanged. A destructive call rejects it, but may write when
-        // given an empty body.
+        // Send the unknown field first, while the data is unchanged. Some calls may write when given an empty body.
         for body in [r#"{"no_such_field": [1, {"a": null}]}"#, "", "{}", " \n"] {
             let send = || async { anyhow::Ok(http.send("POST", &path, &[], body.as_bytes()).await?) };
             let reply = send().await?;
@@ -343,7 +328,6 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
     let node = node_with_started_shards().await?;
-    add_database(&node).await?;
     let before = state(&node).await?;
     let client = node.client().await?;
     let answered = |error: client::Error, what: &str| {
@@ -356,11 +340,8 @@ async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
         for (field, kind) in fields {
             for (value, word) in wrong_values(kind) {
                 let what = format!("{service} {name} {field} = {value}");
-                let error = client
-                    .call_json(service, name, &endpoint.request(field, &value))
-                    .await
-                    .err()
-                    .context(what.clone())?;
+                let error =
+                    client.call_json(service, name, &json!({field: value})).await.err().context(what.clone())?;
                 let answer = answered(error, &what)?;
                 ensure!(answer.code == 400 && answer.reason == "bad_body", "{what}: {answer:?}");
                 ensure!(answer.detail.contains(field.as_str()) && answer.detail.contains(word), "{what}: {answer:?}");

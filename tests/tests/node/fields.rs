@@ -1,9 +1,7 @@
-//! Tests how a real node reads the fields of a request: unknown fields, strict tokens, big integers and uploads.
+//! Tests how a real node reads the fields of a request: unknown fields, big integers and uploads.
 
 use anyhow::{Context, Result};
-use client::Client;
 use serde_json::json;
-use tests::http::Http;
 use tests::{Setup, Verb};
 use wire::error::reasons::UNKNOWN_FIELD;
 
@@ -16,7 +14,6 @@ async fn a_request_with_a_misnamed_target_field_is_rejected_and_changes_nothing(
         ("/v1/file/Delete", json!({"project": "p", "name": "b.txt"})),
         ("/v1/file/Delete?name=b.txt", json!({"project": "p"})),
         ("/v1/wallet/Credit", json!({"wallet_id": "ada", "amount": 7, "reference": "x"})),
-        ("/v1/db/Batch", json!({"table": "a", "writes": [{"op": "delete", "table": "b", "id": "1"}]})),
         ("/v1/event/PublishBatch", json!({"topic": "a", "events": [{"topic": "b", "message": {"n": 1}}]})),
         ("/v1/search/IndexMany", json!({"index": "a", "records": [{"index": "b", "data": {"n": 1}}]})),
         ("/v1/file/Save", json!({"file": {"project": "p", "path": "a.txt", "content": "b", "if_version": 9}})),
@@ -24,6 +21,8 @@ async fn a_request_with_a_misnamed_target_field_is_rejected_and_changes_nothing(
     ] {
         assert_eq!(http.call(path, &body).await?.json()?["reason"], "unknown_field", "{path}");
     }
+    let batch = json!({"table": "a", "writes": [{"op": "delete", "table": "b", "id": "1"}]});
+    assert_eq!(http.call("/v1/db/Batch", &batch).await?.json()?["reason"], "bad_table");
     let over_rpc = node.client().await?.call_json("file", "Delete", &json!({"project": "p", "name": "b.txt"})).await;
     assert!(over_rpc.is_err_and(|error| error.is(&UNKNOWN_FIELD)));
     http.get("/v1/file/Read?project=p&path=a.txt").await?.done()?;
@@ -32,31 +31,29 @@ async fn a_request_with_a_misnamed_target_field_is_rejected_and_changes_nothing(
 }
 
 #[tokio::test]
-async fn a_strict_token_refuses_every_unknown_field_also_after_a_restart() -> Result<()> {
-    let mut node = Setup::new(Verb::Start)?.start().await?;
-    let mut tokens = vec![];
-    for strict in [false, true] {
-        let request = json!({"scopes": ["wallet"], "strict": strict});
-        let created = node.caller().call("/v1/account/CreateToken", &request).await?.done()?;
-        tokens.push((strict, created["secret"].as_str().context("no secret")?.to_string()));
+async fn a_field_that_would_have_guarded_a_call_is_not_dropped() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let http = node.caller();
+    for (path, body) in [
+        ("/v1/wallet/Credit", json!({"amount": 7, "reference": "x", "idempotencykey": "k"})),
+        ("/v1/user/Update", json!({"id": "ada", "password": "a new password"})),
+        ("/v1/image/Upload", json!({"name": "a.png", "base64": "AAAA", "visibility": "private"})),
+        ("/v1/account/CreateToken", json!({"scopes": ["wallet"], "strict": true})),
+    ] {
+        assert_eq!(http.call(path, &body).await?.json()?["reason"], "unknown_field", "{path}");
     }
-    let credit = json!({"amount": 7, "reference": "x", "comment": "hi"});
-    for is_restarted in [false, true] {
-        if is_restarted {
-            node.stop().await?;
-            node.restart().await?;
-        }
-        for (strict, token) in &tokens {
-            let reply = Http::new(node.http(), Some(token.clone())).call("/v1/wallet/Credit", &credit).await?;
-            let expected = if *strict { (400, None) } else { (200, Some("comment")) };
-            assert_eq!((reply.code, reply.header("commons-ignored-fields")), expected);
-            let client = Client::builder().node(node.listen().to_string()).token(token).connect().await?;
-            let over_rpc = client.call_json("wallet", "Credit", &credit).await;
-            assert_eq!(over_rpc.err().map(|error| error.is(&UNKNOWN_FIELD)), strict.then_some(true));
-        }
-    }
-    let listed = node.caller().get("/v1/account/ListTokens").await?.done()?;
-    assert_eq!([&listed["tokens"][0]["strict"], &listed["tokens"][1]["strict"]], [false, true]);
+    assert_eq!(http.get("/v1/wallet/Balance").await?.done()?["balance"], "0");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn an_update_of_m3o_accepts_the_item_that_was_read() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let http = node.caller();
+    let mut contact = http.call("/v1/contact/Create", &json!({"name": "Ada"})).await?.done()?["contact"].take();
+    assert!(contact["created_at"].is_string(), "{contact}");
+    contact["name"] = "Ada Lovelace".into();
+    assert_eq!(http.call("/v1/contact/Update", &contact).await?.done()?["contact"]["name"], "Ada Lovelace");
     node.check_no_panic()
 }
 

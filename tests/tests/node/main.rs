@@ -15,6 +15,7 @@ mod db_memory;
 mod dev;
 mod durability;
 mod end_users;
+mod every_endpoint;
 mod failing_disk;
 mod fields;
 mod functions;

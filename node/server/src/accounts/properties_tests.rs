@@ -41,9 +41,9 @@ fn each_property_selects_its_endpoints() {
         (KeepsResults, "function.Call actor.Call package.Call workflow"),
         (RepeatsReplies, "db"),
         (RunsFunction, "function.Call"),
-        (RunsPackage, "package.Call package.CallReadOnly"),
-        (ForWorkers, "actor.Take actor.Commit actor.Rows"),
-        (LongPoll, "actor.Take"),
+        (RunsPackage, "package.Call package.CallReadOnly package.CallStream package.CallStreamReadOnly"),
+        (ForWorkers, "actor.Take actor.Commit actor.Rows package.Serve package.Reply"),
+        (LongPoll, "actor.Take package.Serve"),
         (PartOfVisit, "app.ReadContent"),
         (SignsIn, "user"),
         (SignsInWithoutSecret, "user.SignInAsGuest"),
@@ -84,16 +84,14 @@ fn each_property_selects_its_endpoints() {
 #[test]
 fn the_same_calls_are_invocations_and_get_a_context() {
     for it in all_endpoints() {
+        let is_stream_of_package = it.service == "package" && it.name.starts_with("CallStream");
         let runs_code = if it.kind == Kind::Stream { it.name == "~Visit" } else { !it.reads };
         let is_listed = matches!((it.service, it.name), ("function" | "app", _) | ("package", "Call"));
-        assert_eq!(is_invocation(&it), runs_code && is_listed, "{}", it.id());
+        assert_eq!(is_invocation(&it), runs_code && is_listed || is_stream_of_package, "{}", it.id());
+        let is_about_workers = it.service == "package" && ["Reply", "Workers"].contains(&it.name);
         let is_listed = ["function", "app", "actor", "workflow", "package"].contains(&it.service);
-        assert_eq!(
-            guest::takes_context(&it),
-            is_listed && it.kind == Kind::Handler && it.name != "Serve",
-            "{}",
-            it.id()
-        );
+        let is_handler = it.kind == Kind::Handler && it.name != "Serve" && !is_about_workers;
+        assert_eq!(guest::takes_context(&it), is_listed && is_handler || is_stream_of_package, "{}", it.id());
     }
 }
 
@@ -150,7 +148,7 @@ fn a_write_that_can_reveal_stored_data_needs_the_scope_to_read_it() {
 fn a_restore_has_the_same_steps() {
     let steps = restores::steps(&services::all());
     let audited = "db.DropTable db.RenameTable db.Swap db.BeginDatabaseRestore app.Attach account.NameSuccessor";
-    let others = "db.ListTables db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
+    let others = "db.ListTables db.ListOrphans db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
         db.FinishDatabaseRestore space.Names space.Head space.Piece space.Begin space.Part function.List \
         function.Claim function.SetId function.Bind function.~UndoWrites app.List app.Claim app.SetId \
         app.Bind app.~UndoWrites app.Attached app.ReadDomains url.Note url.List actor.MarkRestored \

@@ -66,14 +66,14 @@ async fn a_handler_is_dispatched_under_the_fairness_limit_of_its_account() {
         ingress.access = Access::with_token(testing::TOKEN, "local").with_accounts(recorder.clone());
         ingress.dispatch = recorder.clone();
     });
-    for (service, endpoint) in [("cache", "Get"), ("db", "Read")] {
+    for (service, endpoint, field) in [("cache", "Get", "key"), ("db", "Read", "id")] {
         let resolved = ingress.catalogue.find(service, endpoint).unwrap();
         let call = IngressRequest {
             caller: ingress.access.visitor("acme").await.unwrap(),
             request_id: RequestId::None,
             deadline: Instant::now() + DEADLINE_DEFAULT,
             trace: Trace::default(),
-            body: resolved.endpoint.read_json(serde_json::json!({"key": "k"})).unwrap().into(),
+            body: resolved.endpoint.read_json(serde_json::json!({field: "k"})).unwrap().into(),
             stale_ok: false,
         };
         assert!(ingress.enter(resolved, call).await.is_ok());

@@ -174,7 +174,7 @@ async fn a_frame_that_breaks_the_protocol_closes_the_socket() {
         json!({"id": 1, "took": 1}),
         json!({"id": 1, "took": 0, "close": true}),
         json!({"id": 1, "open": "demo/Watch"}),
-        json!({"id": 2, "open": "demo/Watch", "body": {}}),
+        json!({"id": 2, "open": 5}),
     ];
     for frame in frames {
         let mut client = Client::connect(&ingress, &[]).await;
