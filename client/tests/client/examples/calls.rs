@@ -3259,9 +3259,9 @@ example!(user_login_1, "user", "Login", r#"{"email":"joe@example.com","password"
     }).await?;
 });
 
-example!(user_logout_1, "user", "Logout", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ"}"#, |client| {
+example!(user_logout_1, "user", "Logout", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJ9Kn7YRQWQCh3cMIlbJTRVw4eJY7A4eCOIJtfnVwbKfTRLCRbS5Vvnj9mbJv7cAw8UHqtIFbrPIyDG52MZG8sefVXrFPR5xDRYZIZKXHGWr"}"#, |client| {
     let reply = client.call(user::LogoutRequest {
-        session_id: "633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ".into(),
+        session_id: "633NsWcNS3IVoWGCdsDUPJ9Kn7YRQWQCh3cMIlbJTRVw4eJY7A4eCOIJtfnVwbKfTRLCRbS5Vvnj9mbJv7cAw8UHqtIFbrPIyDG52MZG8sefVXrFPR5xDRYZIZKXHGWr".into(),
     }).await?;
 });
 
@@ -3271,9 +3271,9 @@ example!(user_logoutall_1, "user", "LogoutAll", r#"{"user_id":"user-1"}"#, |clie
     }).await?;
 });
 
-example!(user_readsession_1, "user", "ReadSession", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ"}"#, |client| {
+example!(user_readsession_1, "user", "ReadSession", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJ9Kn7YRQWQCh3cMIlbJTRVw4eJY7A4eCOIJtfnVwbKfTRLCRbS5Vvnj9mbJv7cAw8UHqtIFbrPIyDG52MZG8sefVXrFPR5xDRYZIZKXHGWr"}"#, |client| {
     let reply = client.call(user::ReadSessionRequest {
-        session_id: "633NsWcNS3IVoWGCdsDUPJpyQcq5i5VrOMIrxaautjuXoW8MwCBB4Hx2NTHYnftOKDck2bS5FRdu7bWkqQlUGDF63yJBGucdaoSbnCqm5sL2HJ6iF5DMezxGK0V4kxxJ".into(),
+        session_id: "633NsWcNS3IVoWGCdsDUPJ9Kn7YRQWQCh3cMIlbJTRVw4eJY7A4eCOIJtfnVwbKfTRLCRbS5Vvnj9mbJv7cAw8UHqtIFbrPIyDG52MZG8sefVXrFPR5xDRYZIZKXHGWr".into(),
     }).await?;
 });
 
@@ -3283,10 +3283,10 @@ example!(user_listsessions_1, "user", "ListSessions", r#"{"user_id":"user-1"}"#,
     }).await?;
 });
 
-example!(user_revokesession_1, "user", "RevokeSession", r#"{"user_id":"user-1","handle":"babc29c3b76a68e8f2db3d66cea95d15a5b2e6ecc55c578058e6696c839e1e0d"}"#, |client| {
+example!(user_revokesession_1, "user", "RevokeSession", r#"{"user_id":"user-1","handle":"50276ceb7d2a0d0d04c3f4c3a0256220a0f1360015745a8dee806446d0d0a24b"}"#, |client| {
     let reply = client.call(user::RevokeSessionRequest {
         user_id: "user-1".into(),
-        handle: "babc29c3b76a68e8f2db3d66cea95d15a5b2e6ecc55c578058e6696c839e1e0d".into(),
+        handle: "50276ceb7d2a0d0d04c3f4c3a0256220a0f1360015745a8dee806446d0d0a24b".into(),
     }).await?;
 });
 
@@ -3297,10 +3297,10 @@ example!(user_enrolltotp_1, "user", "EnrollTotp", r#"{"user_id":"user-1","issuer
     }).await?;
 });
 
-example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"741420"}"#, |client| {
+example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"743957"}"#, |client| {
     let reply = client.call(user::VerifyTotpRequest {
         user_id: "user-1".into(),
-        code: "741420".into(),
+        code: "743957".into(),
     }).await?;
 });
 
@@ -3325,9 +3325,9 @@ example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"ema
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJ3vVEkwTDJK2LcaPxAUwKc6dZ7hCSE0vhOZshqmBjW3zQmqeBbf6TloQj6QxoIh5ApBhaB4K0izHpvKxyBj8hildl3l9GJ17I13hubzr64PMmbQpcEEIdqGr05hdBbIAuWXbLUgTiRDrVZTX5Ertqz5MoPP7zylIDxeLTTc6wzJ5z3Ci0QaQOubme6ZH1dnXIGSOoNLi6tGRpLDUco77ZyvPjNA2JWSqLGHJaUgBOuq"}"#, |client| {
+example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJ9Uni4JcyeoLiJloP7YihBMXxjwxdcUOPIaogSTJYt8y18ZR1ysAI8csiJphgJGHJ7CMhn1FSMZuL9BLRVMKxu6f9072lQkMRiJ9WlPAuIMFgEk2ww4P2tuE2kRqWpMVrIGeEavLOjSg7bvVJPL3S7n2ORx6CqpEisNK8yMsfiJCuFbyukDed74li6lHvDSUKBOalIuvPJy153ZVFliByRcqqvNchOT0tqJrqgoj9zz"}"#, |client| {
     let reply = client.call(user::VerifyEmailRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJ3vVEkwTDJK2LcaPxAUwKc6dZ7hCSE0vhOZshqmBjW3zQmqeBbf6TloQj6QxoIh5ApBhaB4K0izHpvKxyBj8hildl3l9GJ17I13hubzr64PMmbQpcEEIdqGr05hdBbIAuWXbLUgTiRDrVZTX5Ertqz5MoPP7zylIDxeLTTc6wzJ5z3Ci0QaQOubme6ZH1dnXIGSOoNLi6tGRpLDUco77ZyvPjNA2JWSqLGHJaUgBOuq".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJ9Uni4JcyeoLiJloP7YihBMXxjwxdcUOPIaogSTJYt8y18ZR1ysAI8csiJphgJGHJ7CMhn1FSMZuL9BLRVMKxu6f9072lQkMRiJ9WlPAuIMFgEk2ww4P2tuE2kRqWpMVrIGeEavLOjSg7bvVJPL3S7n2ORx6CqpEisNK8yMsfiJCuFbyukDed74li6lHvDSUKBOalIuvPJy153ZVFliByRcqqvNchOT0tqJrqgoj9zz".into(),
     }).await?;
 });
 
@@ -3344,10 +3344,10 @@ example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"e
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"LpmvgcGM","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
+example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"nX38XoPgQK97","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
     let reply = client.call(user::ResetPasswordRequest {
         email: "joe@example.com".into(),
-        code: "LpmvgcGM".into(),
+        code: "nX38XoPgQK97".into(),
         new_password: "Password3".into(),
         confirm_password: "Password3".into(),
     }).await?;
@@ -3364,9 +3364,9 @@ example!(user_sendmagiclink_1, "user", "SendMagicLink", r#"{"email":"joe@example
     }).await?;
 });
 
-example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj"}"#, |client| {
+example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJiWm0DOEcgY9q9KUTUCrWR6RxO7yIuuGfL2VGoUIbafI7kolsinnxCfSDJpdiT7lVuUn8hJkYRC2GSMMiLpeK9z2AewtVmnVgJoKRSc0E1w"}"#, |client| {
     let reply = client.call(user::VerifyTokenRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJGdImedmZpInIpLdqx0vuttOQNcl1ip1wZicKIO6ZVevHV3VqubGOLwL0ZPYfG2R7qQGRwEa02ZvJvyRKFoPGaBiohkSlrsi4ljqIv6OQEj".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJiWm0DOEcgY9q9KUTUCrWR6RxO7yIuuGfL2VGoUIbafI7kolsinnxCfSDJpdiT7lVuUn8hJkYRC2GSMMiLpeK9z2AewtVmnVgJoKRSc0E1w".into(),
         ..Default::default()
     }).await?;
 });
@@ -3387,9 +3387,9 @@ example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","passwor
         .password("Password1".into())).await?;
 });
 
-example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN"}"#, |client| {
+example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"69BuC1ufyv8sp6pWRJueIBUQUxjTbga9JtNoUa6jXhFxsYMM0Q8Fbtlfh3uGlDcyAs0NJkjb8nHZlFSlsEzgOurIQdHaSEizqwPEtEQPmDsQwwShLYKm6zjxSibXEIpA"}"#, |client| {
     let reply = client.call(user::RefreshRequest::default()
-        .session_id("7YNPe5IXWbd5gFnx3Ftn6hcE5vBPmyTIMT8CXeS51YglFnU8sHiv8yoDJTCbshvEOKIaOPGMEwtRGsMCGmX6Du11frJcUEnpVyPHaxrMHy1qImwYMUzm6z5qjcGfvqPN".into())).await?;
+        .session_id("69BuC1ufyv8sp6pWRJueIBUQUxjTbga9JtNoUa6jXhFxsYMM0Q8Fbtlfh3uGlDcyAs0NJkjb8nHZlFSlsEzgOurIQdHaSEizqwPEtEQPmDsQwwShLYKm6zjxSibXEIpA".into())).await?;
 });
 
 example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link"}"#, |client| {
@@ -3458,34 +3458,34 @@ example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{}"#, |client| {
     let reply = client.call(user::SignInAsGuestRequest::default()).await?;
 });
 
-example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks"}"#, |client| {
+example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","session_id":"1igl6FhyKQq8eaCxGCRma6IjCEpH2HNGa4UDcwUe1fu1O8xixABlOvpsdAiwnKAxsKQ3JnacyO9xGtuXwi5yabUCdm3T6L280cqMproORhFv4NnLR8o77EyWlGN12I4B"}"#, |client| {
     let reply = client.call(user::SendSignInLinkRequest::default()
         .email("lin@example.com".into())
-        .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
+        .session_id("1igl6FhyKQq8eaCxGCRma6IjCEpH2HNGa4UDcwUe1fu1O8xixABlOvpsdAiwnKAxsKQ3JnacyO9xGtuXwi5yabUCdm3T6L280cqMproORhFv4NnLR8o77EyWlGN12I4B".into())).await?;
 });
 
-example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4","session_id":"1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks"}"#, |client| {
+example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.iwJWCZzSJt9G3ulFztnrnX7zNF7wrKMLLDbCAHuHrEz","session_id":"1igl6FhyKQq8eaCxGCRma6IjCEpH2HNGa4UDcwUe1fu1O8xixABlOvpsdAiwnKAxsKQ3JnacyO9xGtuXwi5yabUCdm3T6L280cqMproORhFv4NnLR8o77EyWlGN12I4B"}"#, |client| {
     let reply = client.call(user::SignInWithLinkRequest::default()
-        .token("bGluQGV4YW1wbGUuY29t.lefat7ZOZ4vGUcyi5yzpdogJ9iW0JBldBG5gmNKI7s4".into())
-        .session_id("1KxUbvqdl5sD1G8UHqX0asxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3znOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks".into())).await?;
+        .token("bGluQGV4YW1wbGUuY29t.iwJWCZzSJt9G3ulFztnrnX7zNF7wrKMLLDbCAHuHrEz".into())
+        .session_id("1igl6FhyKQq8eaCxGCRma6IjCEpH2HNGa4UDcwUe1fu1O8xixABlOvpsdAiwnKAxsKQ3JnacyO9xGtuXwi5yabUCdm3T6L280cqMproORhFv4NnLR8o77EyWlGN12I4B".into())).await?;
 });
 
-example!(user_linkprovider_1, "user", "LinkProvider", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"another-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","session_id":"20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzumRK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS"}"#, |client| {
+example!(user_linkprovider_1, "user", "LinkProvider", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"another-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","session_id":"60qvoKo2TsxhwOMrJB11F0JHllN0LwsaSF0CHtcJ7iehk14Q4jI4lMrMgS5rNm8R7cgAt3Am98HJCFEE3zewkujgtGpw5ybHkzSFFLlGeR4Dl5Hj8vI6RKWUH6aDySR7"}"#, |client| {
     let reply = client.call(user::LinkProviderRequest::default()
         .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
         .code("another-code".into())
         .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())
-        .session_id("20xkcCQ7yg5pBe9Tp01gLcuxW84Z5psXPoJfSpaqxB3vwhubIfXGtjYNsh1SQ3lJL4AGRlsY2mUGzcIVl8xzumRK6bxnHGbtwwsrjNdNSDqdlPnhWtu1N64gcKLKw8eS".into())).await?;
+        .session_id("60qvoKo2TsxhwOMrJB11F0JHllN0LwsaSF0CHtcJ7iehk14Q4jI4lMrMgS5rNm8R7cgAt3Am98HJCFEE3zewkujgtGpw5ybHkzSFFLlGeR4Dl5Hj8vI6RKWUH6aDySR7".into())).await?;
 });
 
-example!(user_listlinkedproviders_1, "user", "ListLinkedProviders", r#"{"user_id":"6c7065fa-03f8-4250-a1ef-268c86287497"}"#, |client| {
+example!(user_listlinkedproviders_1, "user", "ListLinkedProviders", r#"{"user_id":"c31de75c-8c1c-4b44-8c7c-8e3ee8923e93"}"#, |client| {
     let reply = client.call(user::ListLinkedProvidersRequest::default()
-        .user_id("6c7065fa-03f8-4250-a1ef-268c86287497".into())).await?;
+        .user_id("c31de75c-8c1c-4b44-8c7c-8e3ee8923e93".into())).await?;
 });
 
-example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"6c7065fa-03f8-4250-a1ef-268c86287497","id":"af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a"}"#, |client| {
+example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"c31de75c-8c1c-4b44-8c7c-8e3ee8923e93","id":"af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a"}"#, |client| {
     let reply = client.call(user::UnlinkProviderRequest::default()
-        .user_id("6c7065fa-03f8-4250-a1ef-268c86287497".into())
+        .user_id("c31de75c-8c1c-4b44-8c7c-8e3ee8923e93".into())
         .id("af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a".into())).await?;
 });
 
