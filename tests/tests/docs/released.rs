@@ -10,7 +10,7 @@ const FOLDERS: [&str; 4] = ["docs/", "docs/guides/", "docs/reference/", "docs/op
 /// These pages have no other subject than the editions.
 const WITHDRAWN: [&str; 2] = ["docs/editions.md", "docs/reference/earlier-forms.md"];
 /// The upgrade steps of the changelog, each as a text of the released manual and its replacement.
-const CORRECTIONS: &[(&str, &str)] = &[(" --edition 2027", ""), ("renew   sign_in\n        edition: added 2027\n", "")];
+const CORRECTIONS: &[(&str, &str)] = &[(" --edition 2027", ""), ("        edition: added 2027\n", "")];
 /// The headings of the sections whose subject is gone, by page.
 const WITHDRAWN_SECTIONS: &[(&str, &str)] =
     &[("docs/operations/accounts.md", "## Strict tokens"), ("docs/reference/http.md", "## Unknown fields")];

@@ -5,6 +5,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace::{self, Subject};
 use serde_json::{Value, json};
+use service_support_guest::endpoint::BUILT_IN_FIELDS;
 use service_support_guest::gateway::{FOR_VISITOR, GuestCall, SharedGateway};
 use service_support_guest::reasons::UNSAFE_RETRY;
 use std::collections::BTreeMap;
@@ -82,7 +83,7 @@ async fn call(cx: &Cx, service: &str, endpoint: &str, attempt: &str, request: Va
     let call = GuestCall {
         account: cx.account().to_string(),
         guest: "sign_in:before_sign_up".into(),
-        scopes: vec![format!("{service}:{endpoint}")],
+        scopes: vec![format!("{service}:{endpoint}"), BUILT_IN_FIELDS.into()],
         depth: 1,
         service: service.into(),
         endpoint: endpoint.into(),
