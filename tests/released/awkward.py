@@ -14,10 +14,13 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from check import HERE, HTTP, PASSWORD, Json, admin_token, call, cli, cluster, must, pack, push, sign_in, wait_for
+
+# The subject, the endpoint and the request of a call.
+Probe = tuple[str, str, Json]
 
 RECORDING = HERE / "awkward-7"
 LIBRARY = str(HERE / "projects-awkward/library")
@@ -260,8 +263,8 @@ def contents(token: str) -> Json:
     return records | {f"wallet {id}": must(token, "wallet/Balance", id=id)["balance"] for id in RUNS}
 
 
-def probes(user: str) -> Iterator[tuple[str, str, Json]]:
-    """Yields the subject, the endpoint and the request of everything that an end user tries. Deletions come last."""
+def probes(user: str) -> Iterator[Probe]:
+    """Yields everything that an end user tries. Deletions come last."""
     written = {f"app/{name}": records for name, (_, records) in TABLES.items()} | {"modern/quoted": LEVELS}
     written |= {name: [record] for name, (_, record) in STANDALONE.items()}
     for table in [*written, *(f"matrix/{name}" for name in MATRIX), "library/books"]:
@@ -287,12 +290,12 @@ def attempt(token: str, path: str, body: Json) -> tuple[int, Json]:
     return answer
 
 
-def access(page: str) -> dict[str, list[str]]:
+def access(page: str, users: list[str], probes_of: Callable[[str], Iterator[Probe]]) -> dict[str, list[str]]:
     """Returns what end users can do with each subject. This changes records."""
     admitted: dict[str, list[str]] = {}
-    tokens = {user: sign_in(page, user) for user in reversed(USERS)}
+    tokens = {user: sign_in(page, user) for user in reversed(users)}
     for user, token in ({"": page} | tokens).items():
-        for subject, path, body in probes(user):
+        for subject, path, body in probes_of(user):
             status, reply = attempt(token, path, body)
             what = [] if status != 200 else reply["records"] if path == "db/Read" else [body]
             admitted.setdefault(subject, []).extend(f"{user or 'visitor'} {path} {name_of(it)}" for it in what)
@@ -340,7 +343,7 @@ def record(binary: str, root: Path) -> None:
     with tarfile.open(RECORDING / "one-node.tar.xz") as tar:
         tar.extractall(root / "copy")
     with cluster(binary, root / "copy", 1):
-        answers["access"] = access(page)
+        answers["access"] = access(page, USERS, probes)
     (RECORDING / "answers.json.xz").write_bytes(lzma.compress(json.dumps(answers).encode()))
 
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Checks that the migration to format 8 loses nothing, opens nothing and repeats nothing in the recording `awkward-7`.
 
-    upgrade.py BINARY [data|backup|export|check|kills ...] [--all-kills]    default: all five
+    upgrade.py BINARY [one-node|backup|export|check|kills ...] [--all-kills]    default: all five
 
-data, backup, export    that form of the recording is migrated, and is then compared with what `awkward.py` recorded
+one-node, backup,       that form of the recording is migrated, and is then compared with what `awkward.py` recorded
+export
 check                   `commons upgrade --check` names what will close or stop
 kills                   a node that is killed at every fifth commit of the migration ends with the same rows as one that
                         is not. With `--all-kills`, it is killed at every commit.
@@ -13,31 +14,16 @@ import json
 import lzma
 import subprocess
 import sys
-import tarfile
 import tempfile
 import time
-import urllib.request
-from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import awkward
 from awkward import RECORDING, RUNS
-from check import (
-    HTTP,
-    NODE_ENV,
-    Json,
-    admin_token,
-    call,
-    cli,
-    cluster,
-    differences,
-    must,
-    push,
-    set_clock,
-    start_command,
-)
+from check import NODE_ENV, Json, admin_token, call, differences, must, push, set_clock
+from forms import backup_flags, report, running
+from kills import check_kills
 
 ANSWERS = json.loads(lzma.decompress((RECORDING / "answers.json.xz").read_bytes()))
 STOPPED = ["racing", "child", "undoing", "renamed"]
@@ -45,40 +31,6 @@ STOPPED = ["racing", "child", "undoing", "renamed"]
 REPORTED = ["level == '1'", awkward.EARLY, awkward.LOOKUPS["senior"], "not team in $senior", "on-order", "yearly"]
 REPORTED += [rule for rule, _ in awkward.STANDALONE.values()]
 KILLS_EVERY = 5
-KILLS_MAX = 500
-
-
-def unpack(name: str, folder: Path) -> Path:
-    with tarfile.open(RECORDING / f"{name}.tar.xz") as tar:
-        tar.extractall(folder)
-    return folder
-
-
-def backup_flags(root: Path) -> list[str]:
-    old = unpack("backup", root / "old")
-    return ["--from", str(old / "backup"), "--secret-file", str(old / "n0/secret")]
-
-
-def restore(binary: str, root: Path) -> None:
-    command = [binary, "restore", *backup_flags(root), "--data", str(root / "n0")]
-    subprocess.run(command, env=NODE_ENV, check=True, capture_output=True)
-
-
-@contextmanager
-def migrated(binary: str, form: str, root: Path) -> Iterator[None]:
-    """Runs a node with one form of the recording."""
-    if form == "backup":
-        restore(binary, root)
-    else:
-        unpack("one-node" if form == "data" else "export", root)
-    with cluster(binary, root, 1):
-        if form == "backup":
-            cli(binary, root, "resume")
-        if form == "export":
-            cli(binary, root, "account", "create", "acme")
-            cli(binary, root, "import", str(root / "export"))
-            cli(binary, root, "resume", "--account", "acme")
-        yield
 
 
 def compare_requests(operator: str, token: str, has_accounts: bool) -> Iterator[str]:
@@ -103,7 +55,7 @@ def compare_contents(token: str) -> Iterator[str]:
 
 
 def compare_access(page: str) -> Iterator[str]:
-    for subject, admitted in awkward.access(page).items():
+    for subject, admitted in awkward.access(page, awkward.USERS, awkward.probes).items():
         was, now = set(ANSWERS["access"][subject]), set(admitted)
         if now - was:
             yield f"{subject} admits more: {sorted(now - was)}"
@@ -192,7 +144,7 @@ def unreported(output: str, texts: list[str]) -> Iterator[str]:
 
 
 def check_form(binary: str, form: str, root: Path) -> Iterator[str]:
-    with migrated(binary, form, root):
+    with running(binary, RECORDING, form, root):
         operator = admin_token(root)
         token, page = awkward.new_tokens(operator)
         yield from compare_contents(token)
@@ -206,79 +158,27 @@ def check_form(binary: str, form: str, root: Path) -> Iterator[str]:
         yield from compare_runs(token)
 
 
-def report(binary: str, root: Path) -> str:
-    return cli(binary, root, "upgrade", "--report")
-
-
 def check_beforehand(binary: str, root: Path) -> Iterator[str]:
-    command = [binary, "upgrade", "--check", *backup_flags(root)]
+    command = [binary, "upgrade", "--check", *backup_flags(RECORDING, root)]
     done = subprocess.run(command, env=NODE_ENV, capture_output=True, text=True, timeout=300)
     if done.returncode != 1:
         yield f"the exit code is {done.returncode}: {done.stderr}"
     yield from unreported(done.stdout, REPORTED + STOPPED)
 
 
-def is_killed(binary: str, root: Path, commits: int) -> bool:
-    """Runs a node that ends itself after this many commits of the migration, unless that finishes first."""
-    env = NODE_ENV | {"COMMONS_TEST_MIGRATION_KILL": str(commits)}
-    with (root / "log").open("ab") as log:
-        node = subprocess.Popen(start_command(binary, root, 0), stdout=log, stderr=log, env=env)
-    try:
-        deadline = time.time() + 90
-        while node.poll() is None:
-            assert time.time() < deadline, "the migration neither ends nor is killed"
-            with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{HTTP}/readyz", timeout=2):
-                must(admin_token(root), "account/Read", account="acme")
-                return False
-            time.sleep(0.05)
-        return True
-    finally:
-        node.kill()
-        node.wait()
-
-
-def comparable(service: str, line: str) -> str:
-    """Leaves out what depends on when a row was written."""
-    row = json.loads(line)
-    varying = {"version", "due_ns"} | ({"raw"} if row["table"] == "~timers" else set())
-    return json.dumps([service, {name: value for name, value in row.items() if name not in varying}])
-
-
-def rows_after_kills(binary: str, root: Path, every: int) -> tuple[list[str], int]:
-    """Migrates the backup, whose timers stay paused. Returns its rows and its report, and the number of kills."""
-    restore(binary, root)
-    kills = 0
-    while every and is_killed(binary, root, every):
-        kills += 1
-        assert kills < KILLS_MAX, "the migration makes no progress between kills"
-    with cluster(binary, root, 1):
-        cli(binary, root, "export", "--account", "acme", str(root / "export"))
-        files = root.glob("export/*/rows.jsonl")
-        rows = [comparable(file.parent.name, line) for file in files for line in file.read_text().splitlines()]
-        return rows + report(binary, root).splitlines(), kills
-
-
-def check_kills(binary: str, root: Path, every: int) -> Iterator[str]:
-    expected, _ = rows_after_kills(binary, root / "undisturbed", 0)
-    rows, kills = rows_after_kills(binary, root / "killed", every)
-    if not kills:
-        yield "the node was never killed"
-    different = (Counter(rows) - Counter(expected)) + (Counter(expected) - Counter(rows))
-    yield from (f"after {kills} kills, a row differs: {row[:300]}" for row in sorted(different))
-
-
 def main() -> int:
     if len(sys.argv) < 2:
         raise SystemExit(__doc__)
     binary, *args = sys.argv[1:]
-    parts = [arg for arg in args if arg != "--all-kills"] or ["data", "backup", "export", "check", "kills"]
+    parts = [arg for arg in args if arg != "--all-kills"] or ["one-node", "backup", "export", "check", "kills"]
     breaks = 0
     with tempfile.TemporaryDirectory() as folder:
-        set_clock(RECORDING / "one-node.tar.xz", Path(folder))
         for part in parts:
+            # A reply that contains a new token is stored for only ten minutes.
+            set_clock(RECORDING / "one-node.tar.xz", Path(folder), seconds_ago=10)
             root = Path(folder, part)
             if part == "kills":
-                found = check_kills(binary, root, 1 if "--all-kills" in args else KILLS_EVERY)
+                found = check_kills(binary, RECORDING, root, 1 if "--all-kills" in args else KILLS_EVERY)
             else:
                 found = check_beforehand(binary, root) if part == "check" else check_form(binary, part, root)
             for text in found:

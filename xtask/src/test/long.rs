@@ -79,6 +79,19 @@ pub fn released_packages() -> Result<()> {
     )
 }
 
+/// Compares the records, balances and access of every recording before and after the migration, and kills the migration
+/// at each of its commits.
+pub fn released_data() -> Result<()> {
+    let node = cargo::build(Profile::Dev, "commons")?;
+    let run = |program, args: &[&str]| {
+        let mut command = Command::new("python3");
+        command.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
+        run_within(30, command.args(["-B", program]).arg(&node).args(args).current_dir(paths::root()))
+    };
+    run("tests/released/unchanged.py", &[])?;
+    run("tests/released/upgrade.py", &["kills", "--all-kills"])
+}
+
 /// Runs the commands of the last release's manual.
 pub fn released_manual() -> Result<()> {
     let targets = ["--test", "docs", "--run-ignored", "only"];

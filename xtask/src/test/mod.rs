@@ -82,6 +82,7 @@ const STEPS: &[Step] = &[
     ("simulate", Tier::Full, &[], long::simulate),
     ("fresh-seeds", Tier::Full, &[], long::fresh_seeds),
     ("upgrade", Tier::Full, &[], long::upgrade),
+    ("released-data", Tier::Full, &[apt::CC], long::released_data),
     ("released-manual", Tier::Full, BLACK_BOX, long::released_manual),
     ("released-packages", Tier::Full, &[], long::released_packages),
     ("forty-days", Tier::Full, &[], long::forty_days),

@@ -16,7 +16,7 @@ pub const PARTS: &[(&str, u32, &[&str])] = &[
     ("first-service", 1, &["first-service", "released-manual", "released-packages"]),
     ("mutants", 2, &["mutants"]),
     ("fresh-seeds", 1, &["fresh-seeds"]),
-    ("upgrade", 1, &["upgrade"]),
+    ("upgrade", 1, &["upgrade", "released-data"]),
     ("forty-days", 1, &["fuzz", "forty-days"]),
     ("life-pairs", 2, &["life-pairs"]),
     ("life-stops", 3, &["life-stops"]),
