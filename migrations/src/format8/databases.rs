@@ -10,6 +10,7 @@ mod meaning;
 mod rules;
 #[cfg(test)]
 mod tests;
+mod undeclared;
 
 use meaning::Meanings;
 use sdk::migration::{Finding, Step, Visit};
@@ -31,6 +32,7 @@ const DELETIONS_MAX: usize = 100;
 pub(super) fn translate(lookups: &mut Map<String, Value>, tables: &mut Map<String, Value>) -> Vec<Finding> {
     tables.values_mut().for_each(rules::name_rules);
     let mut findings = rules::close_impossible_writes(tables);
+    tables.values_mut().for_each(undeclared::keep_refused);
     tables.values_mut().for_each(keywords::translate);
     indexes::keep_conditions(tables);
     findings.extend(rules::close_changed(lookups, tables));

@@ -2,10 +2,10 @@
 
 use super::keywords;
 use super::meaning::Meanings;
+use super::undeclared::{self, Undeclared};
 use sdk::migration::Finding;
 use serde_json::{Map, Value};
-use service_db::internals::database::declared::Declared;
-use service_db::internals::database::shape::{self, Shape};
+use service_db::internals::database::shape;
 use service_db::internals::query::lookup::Lookup;
 use service_db::internals::record::field;
 use std::collections::BTreeSet;
@@ -79,19 +79,8 @@ fn impossible_writes(definition: &Value) -> Vec<(&'static str, String, String)> 
         let why = "the integer type of `id` has made every write fail so far";
         found.extend(["create", "update"].map(|rule| ("rules", rule.to_string(), why.to_string())));
     }
-    // In format 8 the names in `fields` and `references` count as properties, so `additionalProperties` skips them.
-    let declared = Declared::parse("", definition).unwrap_or_default();
-    let shape = Shape(&definition["schema"]);
-    let properties = shape.names(&[]);
-    let named = ["fields", "references"].into_iter().filter_map(|part| definition[part].as_object());
-    let named: BTreeSet<&str> = named.flat_map(Map::keys).map(|name| declared.current(name)).collect();
-    for field in named.into_iter().filter(|field| !declared.backfill.contains_key(*field)) {
-        let allowed = |name: &str| match shape.types(&[name.to_string()]) {
-            types if types != 0 && properties.contains(&name) => shape::ANY,
-            types => types,
-        };
-        let types = declared.names(field).fold(0, |types, name| types | allowed(name));
-        let key = declared.names(field).find(|name| definition["fields"].get(name).is_some()).unwrap_or(field);
+    for Undeclared { field, key, types } in undeclared::find(definition) {
+        let key = key.as_str();
         let rules: &[(&'static str, &str)] = match definition["fields"][key].as_str().unwrap_or_default().trim() {
             "server" => &[],
             "creator" | "created_at" | "updated_at" if types & shape::TEXT != 0 => &[],

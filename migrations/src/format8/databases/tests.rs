@@ -219,6 +219,15 @@ fn writes_that_only_the_json_schema_refused_stay_refused() {
 }
 
 #[test]
+fn a_record_with_a_field_that_the_json_schema_refused_still_cannot_be_updated() {
+    let schema = json!({"properties": {"name": {}}, "additionalProperties": false});
+    let table = json!({"schema": schema, "fields": {"role": "fixed"}});
+    let (sandbox, _) = migrated(json!({"tables": {"t": table}}), json!([{"id": "a", "role": "admin"}, {"id": "b"}]));
+    let update = |id: &str| sandbox.call_json("Update", json!({"table": "app/t", "id": id, "record": {"name": "Ann"}}));
+    assert_eq!((update("a").is_ok(), update("b").is_ok()), (false, true));
+}
+
+#[test]
 fn schemas_that_only_edition_2026_took_still_open() {
     let level = json!({"properties": {"level": {"type": "integer"}}});
     let unique = |condition: &str| json!([{"fields": ["name"], "unique": true, "where": condition}]);
