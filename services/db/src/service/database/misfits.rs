@@ -45,7 +45,7 @@ pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()>
         return forget(tx);
     }
     tx.put(&PROGRESS, &Progress { until: state.head.version, unchecked: state.head.count, ..Default::default() })?;
-    check_later(tx)
+    check_after(tx, BUILD_PAUSE)
 }
 
 /// Checks the table in this section again if records that did not fit may have been repaired.
@@ -68,8 +68,8 @@ pub fn forget(tx: &mut Tx) -> Result<()> {
     tx.delete(&PROGRESS)
 }
 
-fn check_later(tx: &mut Tx) -> Result<()> {
-    tx.set_timer(TIMER, tx.now().plus(BUILD_PAUSE), CheckRecordsRequest { table: stored::part_id(tx) })
+fn check_after(tx: &mut Tx, pause: Duration) -> Result<()> {
+    tx.set_timer(TIMER, tx.now().plus(pause), CheckRecordsRequest { table: stored::part_id(tx) })
 }
 
 /// Returns the next records of the table in this section, in the order of their creation.
@@ -100,8 +100,8 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
     let name = req.table.split_once('/').unwrap_or_default().1;
     // The pass would skip the records that have not arrived yet.
     if tx.get(&catalog::RESTORE)?.is_some() {
-        let due = tx.now().plus(RESTORE_PAUSE);
-        return tx.section(name).set_timer(TIMER, due, req.clone()).map(|()| Done {});
+        // The request names the original database, and the restore may give the copy another name.
+        return check_after(&mut tx.section(name), RESTORE_PAUSE).map(|()| Done {});
     }
     let schema = catalog::stored(tx)?;
     let mut section = tx.section(name);
@@ -120,7 +120,7 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
     match next {
         Some(last) => {
             (progress.after, progress.unchecked) = (last, (progress.unchecked - records.len() as i64).max(1));
-            check_later(&mut section)?;
+            check_after(&mut section, BUILD_PAUSE)?;
         }
         None => progress.unchecked = 0,
     }
