@@ -13,7 +13,7 @@ pub struct Migration {
     pub format: Format,
     /// The steps, by subject. One has ended everywhere before the next begins.
     pub steps: &'static [&'static [Step]],
-    /// The commands that have another name or other bytes in the new format.
+    /// The commands that have another name or another request in the new format.
     pub merged: &'static [MergedCommand],
     /// Returns the internal handlers that predict what the services will find once they run. Each takes a
     /// [`ReviewRequest`], returns a [`ReviewResponse`] and changes nothing. Only `commons upgrade --check` calls them.
@@ -107,20 +107,20 @@ pub struct ReviewRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
 pub struct ReviewResponse {
+    /// The findings of this page.
     pub findings: Vec<Finding>,
     /// Where the next page begins. It is empty after the last page.
     pub cursor: String,
 }
 
 /// A command whose versions have become one endpoint. Their idempotency records, messages and timers get its name.
+/// It must be able to read the replies of all of them.
 #[derive(Clone, Copy)]
 pub struct MergedCommand {
     pub service: &'static str,
     /// The name under which a version was stored. It may equal `name`.
     pub stored_as: &'static str,
     pub name: &'static str,
-    /// Turns a reply of that version into one of the merged endpoint.
-    pub recode: fn(&[u8]) -> Result<Vec<u8>>,
 }
 
 impl Service {

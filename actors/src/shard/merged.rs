@@ -4,7 +4,7 @@
 //! of the old request cannot be computed from the new one, so the record gets the flag [`ANY_PAYLOAD`].
 
 use super::cipher::ReplyCipher;
-use super::idempotency::{self, ANY_PAYLOAD, CommandResult, Hashed, IdempotencyRecord, StoredReply, is_claim};
+use super::idempotency::{self, ANY_PAYLOAD, Hashed, IdempotencyRecord, StoredReply, is_claim};
 use super::saga::RESULT_LOST;
 use crate::rows::read_row;
 use bytes::Bytes;
@@ -16,8 +16,6 @@ use wire::error::reasons;
 
 /// The key prefix of the idempotency records of all accounts.
 pub(crate) const RECORDS: [u8; 1] = [4];
-/// The flag of a record that has been migrated.
-const MIGRATED: u64 = 8;
 
 /// Returns the account in the key of an idempotency record.
 pub(crate) fn account_of(key: &[u8]) -> Option<String> {
@@ -27,9 +25,10 @@ pub(crate) fn account_of(key: &[u8]) -> Option<String> {
 /// Migrates the record at `key`, and returns whether that was still necessary.
 pub(crate) fn migrate(tx: &mut Tx, command: &MergedCommand, key: &Bytes) -> Result<bool, Error> {
     let (service, cipher) = (command.service, ReplyCipher::new(&tx.scope().key));
-    let Some((record, due_ns)) = read(tx, key, &cipher)?.filter(|(record, _)| record.low & MIGRATED == 0) else {
+    let Some((record, due_ns)) = read(tx, key, &cipher)? else { return Ok(false) };
+    if command.stored_as == command.name && record.low & ANY_PAYLOAD != 0 {
         return Ok(false);
-    };
+    }
     let id = keys::once_id(key).ok_or_else(|| reasons::STORAGE.refuse("a stored reply has a malformed key"))?;
     let new_key = keys::once(&tx.scope().caller, &id, service, command.name, &tx.scope().entity);
     if new_key != key {
@@ -42,12 +41,14 @@ pub(crate) fn migrate(tx: &mut Tx, command: &MergedCommand, key: &Bytes) -> Resu
     }
     let due = if record.saga().is_some() { record.settled_due(key, tx.now()) } else { Some(wire::Rfc3339(due_ns)) };
     let is_sensitive = matches!(record.reply, StoredReply::Sealed(_));
-    let result = recode(command, record.clone().result(key, &cipher)?);
+    // A reply that waits for the command's messages would be stored under the old key when they end.
+    let lost = || Err(RESULT_LOST.because("the call ran, but its reply was lost in the upgrade").by_cluster());
+    let result = record.clone().result(key, &cipher)?.unwrap_or_else(lost);
     // The cipher tolerates a repeated nonce, and no other value is stored under this key with this one.
-    let recoded = IdempotencyRecord::of(is_sensitive, &new_key, record.hash, &result, &cipher, || [0; NONCE_BYTES]);
+    let moved = IdempotencyRecord::of(is_sensitive, &new_key, record.hash, &result, &cipher, || [0; NONCE_BYTES]);
     let hashed = record.hashed.map(|hashed| Hashed { key: None, ..hashed });
-    let recoded = IdempotencyRecord { low: record.low | ANY_PAYLOAD | MIGRATED, hashed, ..recoded };
-    idempotency::store(service, new_key, &recoded, due)?.into_iter().for_each(|op| tx.stage(op));
+    let moved = IdempotencyRecord { low: record.low | ANY_PAYLOAD, hashed, ..moved };
+    idempotency::store(service, new_key, &moved, due)?.into_iter().for_each(|op| tx.stage(op));
     Ok(true)
 }
 
@@ -58,10 +59,4 @@ fn read(tx: &Tx, key: &[u8], cipher: &ReplyCipher) -> Result<Option<(Idempotency
     let record = idempotency::decode(&stored)?;
     let result = record.clone().result(key, cipher)?;
     Ok((!result.is_some_and(|result| is_claim(&result))).then_some((record, stored.due_ns)))
-}
-
-/// `result` is `None` if the reply was waiting for the command's messages.
-fn recode(command: &MergedCommand, result: Option<CommandResult>) -> CommandResult {
-    let lost = || RESULT_LOST.because("the call ran, but its reply was lost in the upgrade").by_cluster();
-    (command.recode)(&result.ok_or_else(lost)??).map(Bytes::from).map_err(|_| lost())
 }

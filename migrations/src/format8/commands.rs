@@ -6,7 +6,7 @@
 use sdk::migration::MergedCommand;
 
 const fn merged(service: &'static str, stored_as: &'static str, name: &'static str) -> MergedCommand {
-    MergedCommand { service, stored_as, name, recode: |reply| Ok(reply.to_vec()) }
+    MergedCommand { service, stored_as, name }
 }
 
 pub(super) const MERGED: &[MergedCommand] = &[
@@ -29,6 +29,9 @@ pub(super) const MERGED: &[MergedCommand] = &[
     merged("event", "PublishBatch", "PublishBatch"),
     merged("event", "PublishBatchV2", "PublishBatch"),
     merged("function", "Advance", "Advance"),
+    // Format 5 hashed this command with another key, which would refuse the retry of a function's call. The request has
+    // only the entity, so its hash tells nothing.
+    merged("function", "~Start", "~Start"),
     merged("search", "CreateIndex", "CreateIndex"),
     merged("search", "CreateIndexV2", "CreateIndex"),
 ];

@@ -87,7 +87,7 @@ fn rows_that_a_migration_converts_are_imported() {
     static MIGRATION: Migration = Migration {
         format: crate::Format::V8,
         steps: &[&[Step { name: "rules", service: "demo", table: "rules", run: |_, _| Ok(()) }]],
-        merged: &[MergedCommand { service: "demo", stored_as: "Rang", name: "Ring", recode: |reply| Ok(reply.into()) }],
+        merged: &[MergedCommand { service: "demo", stored_as: "Rang", name: "Ring" }],
         reviews: Vec::new,
     };
     let migrated = AccountData::new(Arc::new(service().migrated_by(&MIGRATION)), "b", &[1; 32]);

@@ -8,7 +8,6 @@ use crate::test_service::{self, *};
 use futures::future::join_all;
 use sdk::migration::{MergedCommand, Migration, Step, Visit};
 use sdk::{Format, Read, Result, Tx};
-use wire::endpoint::{decode, encode};
 use wire::rpc::RequestId;
 
 static MIGRATION: Migration = Migration {
@@ -18,9 +17,9 @@ static MIGRATION: Migration = Migration {
         Step { name: "plus one", service: "kit", table: "count", run: plus_one },
     ]],
     merged: &[
-        MergedCommand { service: "kit", stored_as: "Bump", name: "Deny", recode: negate },
-        MergedCommand { service: "kit", stored_as: "Deny", name: "Deny", recode: negate },
-        MergedCommand { service: "kit", stored_as: "Whisper", name: "Make", recode: |reply| Ok(reply.to_vec()) },
+        MergedCommand { service: "kit", stored_as: "Bump", name: "Deny" },
+        MergedCommand { service: "kit", stored_as: "Deny", name: "Deny" },
+        MergedCommand { service: "kit", stored_as: "Whisper", name: "Make" },
     ],
     reviews: Vec::new,
 };
@@ -41,10 +40,6 @@ fn plus_one(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
     }
     let count = tx.get_or_default(&COUNT)?;
     tx.put(&COUNT, &(count + 1))
-}
-
-fn negate(reply: &[u8]) -> Result<Vec<u8>> {
-    encode(&Counted { count: -decode::<Counted>(reply)?.count })
 }
 
 async fn cluster_with(entities: &[&str]) -> Cluster {
@@ -112,7 +107,7 @@ async fn a_retry_under_the_merged_name_gets_the_first_reply() {
     let secret = cluster.once_at(1, whisper, "second").await.unwrap();
     cluster.next(1, [Fate::AnswerLost, Fate::Arrives].repeat(16));
     migrate(&cluster).await.unwrap();
-    assert_eq!(cluster.once_at(1, DenyRequest { entity: "a".into() }, "first").await.unwrap().count, -7);
+    assert_eq!(cluster.once_at(1, DenyRequest { entity: "a".into() }, "first").await.unwrap().count, 7);
     assert_eq!(cluster.once_at(1, MakeRequest { entity: "b".into() }, "second").await.unwrap(), secret);
     assert_eq!((cluster.count(1, "a").await, cluster.count(1, "b").await), (701, 101));
 }

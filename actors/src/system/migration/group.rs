@@ -39,7 +39,7 @@ const CONCURRENCY: usize = 64;
 pub(super) enum Task {
     /// Runs the step with this position in [`sdk::migration::Migration::all_steps`].
     Step(Run, u32),
-    /// Gives the idempotency records of merged commands their new names and replies.
+    /// Gives the idempotency records of merged commands their new names.
     Records(Run),
     End(Run),
     /// Reads the report of one account, or of all.

@@ -1,8 +1,8 @@
 use super::*;
 use sdk::{Format, Json, Sandbox};
+use service_actor::DeployRequest;
 use service_actor::internals::workflow_engine::journal::{Journal, State};
 use service_actor::runs::{ReadRunRequest, run_entity, workflow_entity};
-use service_actor::DeployRequest;
 use service_support_guest::gateway::Context;
 use service_support_guest::testing::{FakeGateway, engine, responded};
 use service_workflow::Triggers;

@@ -56,7 +56,7 @@ impl Deploy {
             "env_vars": self.env.into_iter().collect::<Value>(),
             "scopes": self.scope,
         });
-        Ok(Prepared { request: request, archive })
+        Ok(Prepared { request, archive })
     }
 }
 
