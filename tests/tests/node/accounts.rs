@@ -69,7 +69,13 @@ async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result
         ["Create", "Update", "Read", "List", "Delete", "CreateToken", "ListTokens", "RevokeToken", "Usage", "Audit"]
     {
         for account in ["local", "nobody"] {
-            let body = json!({"account": account, "id": "1", "scopes": ["cache"], "by": forged});
+            let body = match endpoint {
+                "Read" | "ListTokens" | "Usage" => json!({"account": account}),
+                "List" | "Audit" => json!({}),
+                "CreateToken" => json!({"account": account, "scopes": ["cache"], "by": forged}),
+                "RevokeToken" => json!({"account": account, "id": "1", "by": forged}),
+                _ => json!({"account": account, "by": forged}),
+            };
             assert_eq!(reason(&acme, &format!("account/{endpoint}"), body).await?, "insufficient_scope", "{endpoint}");
         }
     }
@@ -142,7 +148,7 @@ async fn storage_and_in_flight_quotas_are_enforced() -> Result<()> {
     until("free storage quota", TIMEOUT, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
 
     let topic = json!({"topic": "t", "message": {}});
-    let stream = acme.follow("/v1/mq/Subscribe", &topic).await?;
+    let stream = acme.follow("/v1/mq/Subscribe", &json!({"topic": "t"})).await?;
     let refused = acme.call("/v1/mq/Publish", &topic).await?;
     assert_eq!((refused.code, refused.header("retry-after")), (429, Some("1")));
     drop(stream);

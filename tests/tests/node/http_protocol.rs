@@ -99,11 +99,14 @@ async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
     let call = |n: usize| {
         let (client, token) = (client.clone(), node.token().unwrap_or_default());
         async move {
-            let path = if n.is_multiple_of(10) { "helloworld/Stream" } else { "helloworld/Call" };
+            let (path, body) = match n.is_multiple_of(10) {
+                true => ("helloworld/Stream", format!(r#"{{"name": "{n}", "messages": 3}}"#)),
+                false => ("helloworld/Call", format!(r#"{{"name": "{n}"}}"#)),
+            };
             let request = tokio_tungstenite::tungstenite::http::Request::post(format!("http://localhost/v1/{path}"));
             let request = request.header("authorization", format!("Bearer {token}")).body(())?;
             let (response, mut out) = client.ready().await?.send_request(request, false)?;
-            out.send_data(Bytes::from(format!(r#"{{"name": "{n}", "messages": 3}}"#)), true)?;
+            out.send_data(Bytes::from(body), true)?;
             let (head, mut input) = response.await?.into_parts();
             let mut text = vec![];
             while let Some(piece) = input.data().await {

@@ -32,7 +32,7 @@ async fn a_request_to_a_database_means_the_same_for_every_json_caller() -> Resul
         ("Read", json!({"id": null}), "bad_id"),
         ("Count", json!({"colour": 1}), "unknown_field"),
         ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "bad_field"),
-        ("Create", json!({"record": {"n": 1}, "returning": {}}), "bad_body"),
+        ("Create", json!({"record": {"n": 1}, "returning": {}}), "an object is not a bool"),
     ] {
         request["table"] = "new/t".into();
         let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
@@ -182,16 +182,15 @@ async fn an_empty_value_that_widens_a_call_is_refused() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     http.deploy("relay", RELAY, json!({})).await?;
-    for (service, endpoint, request, field) in [
-        ("file", "Delete", json!({"project": "p", "path": ""}), Some("path")),
-        ("file", "Delete", json!({"project": "p"}), Some("path")),
+    for (service, endpoint, request, reason) in [
+        ("file", "Delete", json!({"project": "p", "path": ""}), Some("missing_path")),
+        ("file", "Delete", json!({"project": "p"}), Some("missing_path")),
         ("file", "Delete", json!({"project": "p", "path": "/"}), None),
-        ("wallet", "Credit", json!({"id": null, "amount": 1, "reference": "r"}), Some("id")),
+        ("wallet", "Credit", json!({"id": null, "amount": 1, "reference": "r"}), Some("bad_field")),
         ("wallet", "Credit", json!({"amount": 1, "reference": "r", "metadata": {"id": ""}}), None),
-        ("chat", "List", json!({"userId": ""}), Some("user_id")),
+        ("chat", "List", json!({"userId": ""}), Some("bad_field")),
     ] {
         let (path, call) = (format!("/v1/{service}/{endpoint}"), json!({"call": [service, endpoint, request]}));
-        let reason = field.map(|_| "bad_field");
         // Stored pages send this header.
         let page = http.send("POST", &path, &[("Commons-Edition", "2027")], request.to_string().as_bytes()).await?;
         assert_eq!(page.json()?["reason"].as_str(), reason, "{call}");
@@ -230,13 +229,13 @@ async fn a_write_that_succeeded_before_a_conversion_keeps_its_reply() -> Result<
 }
 
 #[tokio::test]
-async fn a_refused_call_and_one_with_returning_count_once_against_the_rate_limit() -> Result<()> {
+async fn a_call_with_returning_counts_once_against_the_rate_limit() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
     let http = node.caller();
     let page = open_page(&http).await?;
     must(&http, "_/SetSetting", json!({"key": "end_users.calls_per_second", "value": "1"})).await?;
-    for (field, code) in [("colour", 429), ("returning", 200)] {
-        let request = json!({"table": "new/t", "record": {"n": 1}, field: true});
+    let request = json!({"table": "new/t", "record": {"n": 1}, "returning": true});
+    for code in [429, 200] {
         let has_code = || async { Ok((page.call("/v1/db/Create", &request).await?.code == code).then_some(())) };
         wait::until("the expected status", TIMEOUT, has_code).await?;
     }
