@@ -107,7 +107,7 @@ pub fn misfits(api: &Reader, entry: &Entry, old: &Spec, pending: &[Migration]) -
         return None;
     }
     let path = dotted(&entry.path);
-    let mut found = match survey::database(api, &entry.name[0], &with_optional_properties(new), pending) {
+    let mut found = match survey::database(api, &entry.name[0], &with_only_types(new, &changed), pending) {
         Ok(survey) => survey.misfits,
         Err(why) => return Some(format!("{path} could not be checked against its new types: {}", why.detail())),
     };
@@ -121,14 +121,20 @@ pub fn misfits(api: &Reader, entry: &Entry, old: &Spec, pending: &[Migration]) -
     })
 }
 
-/// A missing value does not count, because the old code writes records that a fill has yet to reach.
-fn with_optional_properties(database: &Database) -> Database {
+/// Returns the database with `tables` that refuse only values of the wrong kind. A missing value does not count, because
+/// the old code writes records that a fill has yet to reach. Nor does an undeclared field, which no rule can test.
+fn with_only_types(database: &Database, tables: &BTreeSet<String>) -> Database {
     let mut database = database.clone();
-    for (_, table) in database.tables_mut().filter(|(_, table)| table.schema["required"].is_array()) {
-        let mut required = json_schema::strings(&table.schema["required"]);
-        // A name without a property stays, because nothing else declares it.
-        required.retain(|name| table.schema["properties"].get(name).is_none());
-        table.schema.edit()["required"] = required.into();
+    for (_, table) in database.tables_mut().filter(|(name, table)| tables.contains(*name) && table.schema.is_object()) {
+        if table.schema["required"].is_array() {
+            let mut required = json_schema::strings(&table.schema["required"]);
+            // A name without a property stays, because nothing else declares it.
+            required.retain(|name| table.schema["properties"].get(name).is_none());
+            table.schema.edit()["required"] = required.into();
+        }
+        if !table.schema["additionalProperties"].is_object() {
+            table.schema.edit()["additionalProperties"] = true.into();
+        }
     }
     database
 }

@@ -69,8 +69,9 @@ pub(super) fn account(history: &[Before]) -> (Writer, Earlier) {
     (api, earlier)
 }
 
-/// Returns the action or the problem of a plan's only entry.
-pub(super) fn outcome(plan: Plan) -> Result<Action, Problem> {
+/// Returns the action or the problem of a plan's only entry, apart from the sign-in options that it implies.
+pub(super) fn outcome(mut plan: Plan) -> Result<Action, Problem> {
+    plan.steps.retain(|step| !*step.entry.note.memo.is_implied);
     assert_eq!(plan.steps.len() + plan.mistakes.len(), 1, "{:?}", plan.mistakes);
     plan.steps.first().map(|step| step.action).ok_or_else(|| plan.mistakes[0].problem.clone())
 }
@@ -91,7 +92,7 @@ fn an_entry_gets_its_action_from_the_file_the_account_and_its_note() {
         (&[Pushed(TABLE)], INDEXED, Update, Update),
         (&[Pushed(INDEXED)], TABLE, Leave, Update),
         (&[Pushed(TABLE)], "[databases.app]", Leave, Update),
-        (&[Pushed(RULE)], "[files]", Leave, Update),
+        (&[Pushed(RULE)], "[files]", Update, Update),
         (&[ByHand(RULE), Pushed(RULE)], "[files]", Leave, Leave),
         (&[SecretSet("one"), Pushed(JOB_WITH_BODY)], JOB_WITH_BODY, Leave, Leave),
         (&[SecretSet("one"), Pushed(JOB_WITH_BODY), SecretSet("two")], JOB_WITH_BODY, Update, Update),
