@@ -19,7 +19,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "For operators, to run a cluster",
         &[
             "start", "config", "data", "secret", "plan", "drain", "undrain", "remove", "replicas", "clock", "repair",
-            "recover",
+            "recover", "upgrade",
         ],
     ),
     (

@@ -285,7 +285,7 @@ impl Opened {
             catching_up: Default::default(),
         };
         let status = Arc::new(status);
-        let tenants = Tenants::new(Arc::new(router.clone()), Some(status.clone()));
+        let tenants = Tenants::new(Arc::new(router.clone()));
         pauses.connect(&tenants);
         crate::accounts::tenant::connect_egress(&resources, &tenants);
         Ok(Assembled {

@@ -179,8 +179,8 @@ impl Peers for PeerClient {
     }
 
     fn may_have_unrecorded_lag(&self) -> bool {
-        // tidy: format because earlier formats stored no lag
-        self.last_format < Format::V7
+        // tidy: format because formats up to 6 stored no lag
+        self.last_format <= Format::V6
     }
 
     fn disk_full(&self, group: GroupId) -> Option<Error> {

@@ -149,7 +149,7 @@ pub fn ingress_state(
     let ingress = Arc::new(IngressState {
         identity: Identity { cluster: node.status.cluster, node: node.status.node },
         catalogue: Catalogue::new(services),
-        access: access.with_registry(dispatch.clone(), node.status.clone()).with_allowed_origins(options.cors_origins),
+        access: access.with_accounts(dispatch.clone()).with_allowed_origins(options.cors_origins),
         gate,
         calls,
         mcp: config.mcp.clone(),

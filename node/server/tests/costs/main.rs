@@ -87,9 +87,10 @@ fn set_up(http: SocketAddr) -> [String; 3] {
         text(&ask("account/CreateToken", OPERATOR_TOKEN, json!({"account": "shop", "scopes": ["*"]}))["secret"]);
     let signed_in = ask("user/SignUp", &token, json!({"email": "ann@example.com", "password": "a long password"}));
     let user = text(&signed_in["user"]["id"]);
-    ask("db/SetRules", &token, json!({"table": "tasks", "read": "owner == $user", "create": "owner == $user"}));
-    ask("db/CreateIndex", &token, json!({"table": "tasks", "field": "owner"}));
-    ask("db/Create", &token, json!({"table": "tasks", "id": "first", "record": task(&user)}));
+    let rules = json!({"read": "owner == $user", "create": "owner == $user"});
+    let tasks = json!({"rules": rules, "indexes": [{"fields": ["owner"]}]});
+    ask("db/SetSchema", &token, json!({"database": "shop", "tables": {"tasks": tasks}}));
+    ask("db/Create", &token, json!({"table": "shop/tasks", "id": "first", "record": task(&user)}));
     [token, user, text(&signed_in["access_token"])]
 }
 
@@ -119,9 +120,9 @@ fn common_calls_stay_within_their_documented_costs() {
     let http_get = over_http(&|_| post("cache/Get", &token, "", json!({"key": key()})));
     let rpc_set = over_rpc(&|n| call(n, SetRequest { key: key(), value: value(), ..Default::default() }));
     let rpc_get = over_rpc(&|n| call(n, GetRequest { key: key() }));
-    let read = over_http(&|_| post("db/Read", &access_token, "", json!({"table": "tasks", "id": "first"})));
+    let read = over_http(&|_| post("db/Read", &access_token, "", json!({"table": "shop/tasks", "id": "first"})));
     let create = over_http(&|n| {
-        let request = json!({"table": "tasks", "record": task(&user)});
+        let request = json!({"table": "shop/tasks", "record": task(&user)});
         post("db/Create", &access_token, &format!("Idempotency-Key: {n}\r\n"), request)
     });
     watchers::check(http, &token);

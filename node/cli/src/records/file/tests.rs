@@ -90,8 +90,6 @@ fn a_row_that_cannot_be_read_names_its_line_and_cause() {
 
 #[test]
 fn a_broken_file_is_refused_as_a_whole() {
-    let mut closed = table();
-    closed["schema"]["additionalProperties"] = false.into();
     let endless = format!("id,zip\na,\"{}", "x\n".repeat(3 << 20));
     for (name, file, problem) in [
         ("a.csv", &b"id,zip\na,1\nb,\"2\nc,3\n"[..], "line 3: a quote is never closed"),
@@ -106,10 +104,13 @@ fn a_broken_file_is_refused_as_a_whole() {
         ("a.json", b"[{\"id\":\"a\"},\n", "line 2: the file ends before the array does"),
         ("a.json", b"{\"page\":1,\"items\":[{\"id\":\"a\"}]}", "the file is one object, not a list"),
     ] {
-        let refused = read(name, file, &closed, FileArgs::default()).unwrap_err();
+        let refused = read(name, file, &table(), FileArgs::default()).unwrap_err();
         assert!(refused.starts_with(problem), "{refused}");
     }
-    assert!(csv("a,1\nb,2\n").unwrap_err().starts_with("line 1: no column is named like a field"));
+    let mut open = table();
+    open["schema"]["additionalProperties"] = true.into();
+    let refused = read("a.csv", "a,1\nb,2\n", &open, FileArgs::default()).unwrap_err();
+    assert!(refused.starts_with("line 1: no column is named like a field"), "{refused}");
 }
 
 #[test]
