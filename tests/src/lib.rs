@@ -18,6 +18,7 @@ pub mod checkout;
 pub mod cli;
 pub mod cluster;
 pub mod conformance;
+pub mod examples;
 pub mod faults;
 mod functions;
 pub mod history;

@@ -70,7 +70,8 @@ async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()>
     run(&node, &["export", "--account", "local", &export])?;
     run(&node, &["account", "create", "copy"])?;
     let imported = run_cli(&node, &["import", "--account", "copy", &export])?;
-    assert!(imported.code == Some(0) && imported.err.contains("this copy repeats its schedules"), "{imported:?}");
+    assert!(imported.code == Some(0) && imported.err.contains("stay paused"), "{imported:?}");
+    run(&node, &["resume", "--account", "copy"])?;
     let token = run(&node, &["token", "create", "--account", "copy", "--scope", "actor"])?;
     let copy =
         client::Client::builder().node(node.listen().to_string()).token(token).deadline(TIMEOUT).connect().await?;

@@ -23,9 +23,9 @@ async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
 
 /// Runs `commons LINE DIR`. If the command fails, the error contains its output.
 fn cli(node: &Node, line: &str, dir: &Path) -> Result<CommandOutput> {
-    let line = format!("--node {} --token {} {line}", node.listen(), node.token().unwrap_or_default());
-    let output = commons(line.split(' ').chain(dir.to_str()))?;
-    ensure!(output.code == Some(0), "{:?}: {}", output.code, output.err);
+    let whole = format!("--node {} --token {} {line}", node.listen(), node.token().unwrap_or_default());
+    let output = commons(whole.split(' ').chain(dir.to_str()))?;
+    ensure!(output.code == Some(0), "{line}: {:?}: {}", output.code, output.err);
     Ok(output)
 }
 
@@ -346,7 +346,8 @@ async fn run_examples(http: &Http) -> Result<Vec<String>> {
                 continue;
             }
             let name = format!("{}/{}", service.name(), endpoint.name);
-            let body = ids.iter().fold(example.request.to_string(), |body, (shown, real)| body.replace(shown, real));
+            let request = tests::examples::sent(endpoint, &example.request)?;
+            let body = ids.iter().fold(request.to_string(), |body, (shown, real)| body.replace(shown, real));
             let reply = http.call_compiled(&format!("/v1/{name}"), serde_json::from_str(&body)?).await?;
             let json = reply.json()?;
             let is_excused = EXCUSED.iter().any(|reason| json["reason"] == *reason)

@@ -168,7 +168,7 @@ async fn a_node_adopts_a_source_that_matches_is_restored_with_it_and_leaves_it()
 async fn a_source_is_refused_while_the_cluster_can_go_back_to_an_earlier_release() -> Result<()> {
     let mut node = small()?.env("COMMONS_FORMATS", "5-6").spawn()?;
     node.awaits_upgrade_from(6).await?;
-    let mut joiner = small()?;
+    let mut joiner = small()?.env("COMMONS_FORMATS", "5-6");
     list(&joiner, &[&secret("show", &node)?])?;
     let path = source(&joiner);
     joiner.set("--secret-source", &path);

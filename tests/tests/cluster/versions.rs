@@ -124,7 +124,7 @@ async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> R
     };
     for (formats, advice) in [
         (release(now), format!("knows format {}", now + 1)),
-        (release(now - 1), format!("knows format {}", now + 1)),
+        ("6-7".into(), "this upgrade does not roll".into()),
         (release(now + 3), "Start this node on the same data directory".into()),
     ] {
         let mut incompatible = joining_node(&formats)?;
@@ -133,7 +133,8 @@ async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> R
         ensure!(exit.code() == Some(1) && is_refused, "{formats}: {}: {}", exit.status, exit.stderr);
     }
     // A rejection is logged only once per address and reason, so the log shows the first attempt.
-    let expected = format!("its program is of another release: it knows formats {} to {now}", now - 1);
+    let known = release(now).parse::<wire::Formats>().map_err(anyhow::Error::msg)?.for_peers();
+    let expected = format!("its program is of another release: it knows {known}");
     wait_for_log(&cluster.nodes[0], &[&expected]).await?;
     ensure!(listed().await? == 3, "a node of an incompatible release was admitted");
     // A node of the next release may join.

@@ -108,6 +108,7 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
     run(&node, &["export", "--account", "local", &export])?;
     run(&restored, &["account", "create", "copy"])?;
     run(&restored, &["import", "--account", "copy", &export])?;
+    run(&restored, &["resume", "--account", "copy"])?;
     node.check_no_panic()?;
     drop(node);
     let accounts = [restored.caller(), restored.caller().new_token("copy", &["*"]).await?];

@@ -176,7 +176,7 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
         }
         let (mut real, mut results) = (ActualValues::default(), Vec::new());
         for (step, (endpoint, example)) in steps.iter().enumerate() {
-            let request = real.substitute(&example.request);
+            let request = real.substitute(&tests::examples::sent(endpoint, &example.request)?);
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
             let observed = send_as_owner(&owner, endpoint, &request, step).await?;
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
@@ -184,7 +184,13 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
         }
         let mut real = ActualValues::default();
         for (step, ((endpoint, example), (as_documented, observed))) in steps.iter().zip(results).enumerate() {
-            let alone = send_as_owner(&undisturbed, endpoint, &real.substitute(&example.request), step).await?;
+            let alone = send_as_owner(
+                &undisturbed,
+                endpoint,
+                &real.substitute(&tests::examples::sent(endpoint, &example.request)?),
+                step,
+            )
+            .await?;
             // Each cluster picks its own `wordle` word of the day, so one of the two may match the example by chance.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;

@@ -4,6 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 use std::time::Duration;
 use tests::backups::run_cli;
+use tests::cli::commons_in;
 use tests::{Node, Setup, Verb, wait};
 use tokio::net::TcpListener;
 
@@ -126,8 +127,14 @@ async fn a_polled_node_stops_without_a_delay_after_an_upgrade_from_format_4() ->
 async fn the_doctor_warns_of_a_rotation_in_format_4_and_fails_after_a_later_one() -> Result<()> {
     let mut node = node_of_format(4).await?;
     let [data, store] = [node.data(), node.setup.folder().join("backups")].map(|path| path.display().to_string());
-    for (code, finding) in [(0, "replaced another before the upgrade"), (1, "cannot be restored with")] {
-        assert_eq!(run_cli(&node, &["secret", "rotate", "--window", "0", "--data", &data])?.code, Some(0));
+    let of_format_4 = vec![("COMMONS_FORMATS", "2-4".into())];
+    for (env, code, finding) in
+        [(of_format_4, 0, "replaced another before the upgrade"), (vec![], 1, "cannot be restored with")]
+    {
+        let (address, token) = (node.listen().to_string(), node.token().unwrap_or_default());
+        let rotate = ["--node", &address, "--token", &token, "secret", "rotate", "--window", "0", "--data", &data];
+        let rotated = commons_in(env, rotate)?;
+        assert_eq!(rotated.code, Some(0), "{rotated:?}");
         upgrade(&mut node).await?;
         assert_eq!(run_cli(&node, &["backup", "create", "--to", &store])?.code, Some(0));
         let reported = || async { Ok(Some(run_cli(&node, &["doctor"])?).filter(|all| all.out.contains(finding))) };

@@ -71,8 +71,8 @@ async fn the_forwarded_client_address_is_logged_only_if_the_proxy_is_trusted() -
         for client in ["203.0.113.1, 192.0.2.7", "192.0.2.8"] {
             forwarded(&node, &token, client, "/v1/account/Create", &create).await?.done()?;
         }
-        let strict = json!({"account": "acme", "scopes": ["cache"], "strict": true});
-        forwarded(&node, &token, "192.0.2.7", "/v1/account/CreateToken", &strict).await?;
+        let request = json!({"account": "acme", "scopes": ["cache"]});
+        forwarded(&node, &token, "192.0.2.7", "/v1/account/CreateToken", &request).await?;
         forwarded(&node, &token, "192.0.2.7", "/v1/_/Undrain", &json!({"node": 1})).await?;
         let entries = wait::until("three audit entries", TIMEOUT, || async {
             let log = node.caller().call("/v1/account/Audit", &json!({})).await?.done()?;

@@ -32,7 +32,7 @@ async fn run_examples(owner: &Http) -> Result<Vec<ReadCall>> {
             let Some(endpoint) = endpoint.filter(|it| is_kept && !it.internal && it.kind != Kind::Stream) else {
                 continue;
             };
-            let request = actual.substitute(&example.request);
+            let request = actual.substitute(&tests::examples::sent(endpoint, &example.request)?);
             let observed = send_as_owner(owner, endpoint, &request, step).await?;
             actual.learn(&example.response, &observed.body);
             if observed.done && endpoint.reads && endpoint.kind != Kind::Local {
@@ -79,9 +79,6 @@ async fn observe(node: &Node, token: &str, read_calls: &[ReadCall]) -> Result<BT
     let stored = node.caller().call("/v1/_/Stored", &json!({"account": "owner"})).await?.done()?;
     for usage in stored["services"].as_array().context("the reply has no list of services")? {
         let (mut request, mut rows) = (json!({"account": "owner", "service": usage["service"]}), BTreeSet::new());
-        if request["service"] == "package" {
-            request["service"] = "package-with-installations".into();
-        }
         while request["cursor"] != "" {
             let page = node.caller().call("/v1/_/Export", &request).await?.done()?;
             rows.extend(page["rows"].as_array().context("the page has no rows")?.iter().map(Value::to_string));

@@ -116,6 +116,7 @@ fn p5_records_that_a_client_has_acknowledged_are_deleted_and_their_calls_do_not_
     let rows = fixture.rows.0.len();
     let (proposed, _) = fixture.propose(&bump("e", 1), session(6, 5));
     fixture.settle(proposed, Settled::Applied);
+    super::sessions::sweep(&mut fixture);
     assert_eq!(fixture.rows.0.len(), rows + 1 - 4, "one record must be added, and those of calls 1 to 4 deleted");
     for _ in 0..2 {
         let error = repeat(&mut fixture, &bump("e", 1), session(3, 3)).unwrap_err();

@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 use wire::error::reasons;
 
-fn sweep(fixture: &mut TestShard) {
+pub(super) fn sweep(fixture: &mut TestShard) {
     if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap() {
         fixture.settle(Proposed { entry, replies }, Settled::Applied);
     }

@@ -91,7 +91,7 @@ async fn sign_in_options_guests_and_imported_users_survive_an_export() -> Result
     assert_eq!(output.code, Some(0), "{output:?}");
     call(&operator, "user/SetSignInOptions", json!({})).await?;
     call(&operator, "user/Delete", json!({"id": guest["user"]["id"]})).await?;
-    let output = run_cli(&node, &["import", "--account", "local", "--replace", &export])?;
+    let output = run_cli(&node, &["import", "--account", "local", "--replace", "--export-is", "newer", &export])?;
     assert_eq!(output.code, Some(0), "{output:?}");
 
     assert_eq!(call(&operator, "user/GetSignInOptions", json!({})).await?, saved);

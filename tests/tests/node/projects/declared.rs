@@ -95,7 +95,8 @@ async fn rows_without_ids_are_recognised_after_a_rename() -> Result<()> {
     let (token, file) =
         (project.http.token.clone().unwrap_or_default(), project.folder.join("a.csv").display().to_string());
     let import = |keys: &str, sheet: &str| {
-        project.write("commons.toml", format!("[databases.app.tables.posts]\n{keys}"))?;
+        project
+            .write("commons.toml", format!("[databases.app.tables.posts]\nschema.properties.Title = {{}}\n{keys}"))?;
         project.done("push")?;
         project.write("a.csv", sheet)?;
         commons_in(vec![], ["--node", &*project.node, "--token", &*token, "db", "import", "app/posts", &*file])
@@ -188,8 +189,9 @@ async fn a_rollback_neither_opens_a_backfilled_field_nor_fills_later_records() -
 async fn a_rollback_does_not_expose_a_field_that_came_with_a_stricter_rule() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "stricter").await?;
+    let table = "[databases.app.tables.posts]\nschema.properties.title = {}\nschema.properties.owner = {}";
     for keys in ["rules.read = 'true'", "rules.read = 'owner == $user'\nschema.properties.note = {}"] {
-        project.write("commons.toml", format!("[databases.app.tables.posts]\n{keys}"))?;
+        project.write("commons.toml", format!("{table}\n{keys}"))?;
         project.done("push")?;
     }
     project.post(json!({"title": "public"})).await?;
@@ -207,7 +209,7 @@ async fn a_rollback_does_not_expose_a_field_that_came_with_a_stricter_lookup() -
     for (condition, keys) in [("", ""), (" and admin == true", "schema.properties.note = {}")] {
         let lookup = format!("[databases.app]\nlookups.own = 'members.team where user == $user{condition}'");
         let tables = "tables.members = {}\n[databases.app.tables.posts]\nrules.read = 'team in $own'";
-        project.write("commons.toml", format!("{lookup}\n{tables}\n{keys}"))?;
+        project.write("commons.toml", format!("{lookup}\n{tables}\nschema.properties.team = {{}}\n{keys}"))?;
         project.done("push")?;
     }
     project.post(json!({"note": "private"})).await?;

@@ -99,7 +99,7 @@ async fn a_package_has_triggers_on_its_own_tables() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_push_explains_mistakes_and_warns_of_public_triggers() -> Result<()> {
+async fn a_push_explains_mistakes_and_keeps_triggers_private() -> Result<()> {
     let node = node().await?;
     let project = project(&node, "mistakes").await?;
     for (keys, why) in [
@@ -123,10 +123,11 @@ async fn a_push_explains_mistakes_and_warns_of_public_triggers() -> Result<()> {
         assert_has(&project.refused("push")?, &[why]);
     }
     project.write("f.js", "export default () => ({})")?;
-    for (key, warns) in [("", true), ("private = true", false), ("private = false", false)] {
+    for (key, is_private) in [("", true), ("private = false", false), ("private = true", true)] {
         project.write("commons.toml", format!("[functions.pay]\nfile = 'f.js'\ntopic = 'orders'\n{key}"))?;
-        let pushed = project.run("push")?;
-        assert_eq!((pushed.code, pushed.err.contains("invented event")), (Some(0), warns), "{pushed:#?}");
+        project.done("push")?;
+        let described = project.call("function.Describe", json!({"name": "pay"})).await?;
+        assert_eq!(described["function"]["private"], is_private, "{key}");
     }
     node.check_no_panic()
 }

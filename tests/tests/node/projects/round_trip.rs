@@ -99,7 +99,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     let app = text.split("\n[").find(|section| section.starts_with("apps.shop]")).context("no app")?;
     second.write("commons.toml", format!("{}\n[{app}", text.split("\n[").next().unwrap_or_default()))?;
     assert_has(&second.done("push --prune")?, &["remove functions.greet", "remove providers.github"]);
-    second.done("rollback")?;
+    second.done("rollback --waiting-events deliver")?;
     assert_eq!(again.done("push --dry-run")?, "");
     node.check_no_panic()
 }
@@ -123,6 +123,7 @@ async fn a_pull_writes_references_instead_of_values_that_may_be_secret() -> Resu
     first.done("pull")?;
     let text = std::fs::read_to_string(first.folder.join("commons.toml"))?;
     assert!(!text.contains("hidden") && !text.contains("plain"), "{text}");
+    assert_eq!(first.done("push")?, r#"renew sign_in renew functions.pay release: added "/0""#);
     assert_eq!(first.done("push")?, "");
     let elsewhere = Project { folder: first.folder.clone(), ..second };
     let names = ["functions/pay/KEY", "schedules/job/callback", "providers/github/client_secret"];

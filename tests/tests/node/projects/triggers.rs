@@ -18,8 +18,9 @@ impl Project {
         self.done("push --prune")
     }
 
+    /// Publishes an event. All have the same key, so one that fails holds back the later ones.
     async fn order(&self, amount: u32) -> Result<Value> {
-        self.call("event.Publish", json!({"topic": "orders", "message": {"amount": amount}})).await
+        self.call("event.Publish", json!({"topic": "orders", "key": "shop", "message": {"amount": amount}})).await
     }
 
     async fn reaches(&self, balance: &str, dead_letters: usize) -> Result<()> {

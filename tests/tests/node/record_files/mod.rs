@@ -96,7 +96,7 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
     // A malformed file imports nothing, and a failed export leaves the existing output file unchanged.
     let broken = site.import("app/copy", "broken.csv", "id,name\nx,X\ny,\"Y\n", &[])?;
     assert!(broken.code == Some(2) && broken.err.contains("line 3: a quote is never closed"), "{broken:?}");
-    let misspelt = site.import("app/copy", "map.csv", "id,name,secret\nx,X,1\n", &["--map", "secert="])?;
+    let misspelt = site.import("app/copy", "map.csv", "id,name,zip\nx,X,1\n", &["--map", "zpi="])?;
     assert!(misspelt.code == Some(2) && misspelt.err.contains("no such column"), "{misspelt:?}");
     assert_eq!(site.records("app/copy")?, json!([]));
     assert_eq!(

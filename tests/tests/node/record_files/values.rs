@@ -11,8 +11,8 @@ async fn each_value_is_kept_or_reported() -> Result<()> {
         "counts": {"type": "array", "items": {"type": "integer"}}, "data": {"type": ["object", "number"]},
         "public": {"type": "boolean", "default": true},
     });
-    site.call("db/SetSchema", json!({"database": "d", "tables": {"t": {"schema": {"properties": properties}}}}))
-        .await?;
+    let schema = json!({"properties": properties, "additionalProperties": true});
+    site.call("db/SetSchema", json!({"database": "d", "tables": {"t": {"schema": schema}}})).await?;
     for (content, flags, mut expected, warning) in [
         (r#"[{"text":12345678901234.567891}]"#, "", json!({"text": "12345678901234.567891"}), ""),
         (
@@ -24,11 +24,10 @@ async fn each_value_is_kept_or_reported() -> Result<()> {
         (r#"[{"n":1,"public":null}]"#, "", json!({"n": 1}), "gets the field's default"),
         (
             r#"[{"text":"6.02E+23","at":"2024-01-31T09:15:00"}]"#,
-            "",
-            json!({"text": "6.02E+23", "at": "2024-01-31T09:15:00"}),
+            "--time-zone UTC",
+            json!({"text": "6.02E+23", "at": "2024-01-31T09:15:00.000Z"}),
             "at, line 1",
         ),
-        (r#"[{"day":"1 Feb 2023"}]"#, "--literal", json!({"day": "1 Feb 2023"}), ""),
         (r#"[{"kind":"","data":"{\"a\":1}"}]"#, "", json!({"data": {"a": 1}}), "kind, line 1"),
         (r#"[{"other":"[1]"}]"#, "", json!({"other": "[1]"}), "stays text"),
         ("n\n1.00000000000000000001", "", json!({"n": 1}), "n, line 2: a number is rounded"),
@@ -60,6 +59,13 @@ async fn each_value_is_kept_or_reported() -> Result<()> {
         (expected["id"], expected["public"]) = (stored[0]["id"].clone(), true.into());
         assert_eq!(stored, json!([expected]), "{content}");
         site.call("db/Truncate", json!({"table": "d/t"})).await?;
+    }
+    for (content, flags, problem) in [
+        (r#"[{"at":"2024-01-31T09:15:00"}]"#, &[][..], "has no time zone"),
+        (r#"[{"day":"1 Feb 2023"}]"#, &["--literal"], "must be a date"),
+    ] {
+        let output = site.import("d/t", "rows.txt", content, flags)?;
+        assert!(output.json()?["failed"] == 1 && output.err.contains(problem), "{content}: {output:?}");
     }
     let row = |prefix: &str| (0..1001).map(|n| format!("{prefix}{n}")).collect::<Vec<_>>().join(",");
     let wide = site.import("wide", "wide.csv", &format!("{}\n{}", row("c"), row("")), &[])?;
@@ -98,7 +104,7 @@ async fn a_row_without_an_id_is_found_again_when_it_is_read_differently() -> Res
 #[tokio::test]
 async fn references_to_later_rows_are_set_and_a_second_run_keeps_edits() -> Result<()> {
     let site = Site::start().await?;
-    let schema = json!({"required": ["next"], "properties": {"next": {"type": ["string", "null"]}}});
+    let schema = json!({"required": ["next"], "properties": {"next": {"type": ["string", "null"]}, "note": {}}});
     let tables = json!({"t": {"schema": schema, "references": {"next": "t restrict"}}});
     site.call("db/SetSchema", json!({"database": "d", "tables": tables})).await?;
     let ring: String = (0..250).map(|n| format!("{n},{},old\n", (n + 1) % 250)).collect();

@@ -81,7 +81,11 @@ async fn an_import_that_is_interrupted_during_its_migration_is_migrated_once() -
     let export = old.path().join("export").display().to_string();
     let import = ["import", &export, "--account", "shop", "--replace"];
     site.kill_after(&import, "_.MigrateAccount")?;
-    let refused = run_cli(&site.node, &["account", "resume", "shop"])?;
+    let resume = || async {
+        let output = run_cli(&site.node, &["account", "resume", "shop"])?;
+        Ok((!output.err.contains("is being restored")).then_some(output))
+    };
+    let refused = wait::until("the end of the killed command's lease", TIMEOUT, resume).await?;
     ensure!(refused.code == Some(1) && refused.err.contains("rows that are not migrated"), "{refused:?}");
     ensure!(site.shop.call("/v1/db/ListDatabases", &json!({})).await?.json()?["reason"] == "account_suspended");
 
