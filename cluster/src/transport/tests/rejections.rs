@@ -129,17 +129,17 @@ fn knowing(formats: &str, node: u64) -> Me {
 #[tokio::test]
 async fn nodes_that_share_a_format_connect_and_others_are_rejected_with_upgrade_advice() {
     let testbed = TestCluster::default();
-    let one = other(&testbed, me(1, 1)).await;
-    for (formats, node) in [("6-7", 2), ("8-9", 3)] {
+    let one = other(&testbed, knowing("10-11", 1)).await;
+    for (formats, node) in [("9-10", 2), ("11-12", 3)] {
         let neighbour = other(&testbed, knowing(formats, node)).await;
         assert_eq!(one.call(neighbour.id, ECHO, "there").await.unwrap(), "there", "{formats}");
         assert_eq!(neighbour.call(one.id, ECHO, "back").await.unwrap(), "back", "{formats}");
     }
-    for (formats, node, helps) in [("5-6", 4, "Start that node"), ("9-10", 5, "Start this node")] {
+    for (formats, node, helps) in [("8-9", 4, "Start that node"), ("12-13", 5, "Start this node")] {
         let far = other(&testbed, knowing(formats, node)).await;
         let told = why(one.call(far.id, ECHO, "").await);
         // The rejecting side writes the message from its own point of view, so the two directions read differently.
-        assert!(told.contains("refused there") && told.contains("knows formats 7 to 8"), "{told}");
+        assert!(told.contains("refused there") && told.contains("knows formats 10 to 11"), "{told}");
         let told = why(far.call(one.id, ECHO, "").await);
         assert!(told.contains("refused there") && told.contains(helps) && told.contains(OTHER_FORMAT), "{told}");
         let counted = |node: &Node| node.network.counters().refused.contains_key("version");
@@ -151,15 +151,25 @@ async fn nodes_that_share_a_format_connect_and_others_are_rejected_with_upgrade_
 }
 
 #[tokio::test]
+async fn nodes_from_before_and_after_format_8_never_connect() {
+    let testbed = TestCluster::default();
+    let (new, old) = (other(&testbed, knowing("2-8", 1)).await, other(&testbed, knowing("2-7", 2)).await);
+    for (from, to) in [(&new, &old), (&old, &new)] {
+        let told = why(from.call(to.id, ECHO, "").await);
+        assert!(told.contains(OTHER_FORMAT) && told.contains("Stop all nodes"), "{told}");
+    }
+}
+
+#[tokio::test]
 async fn a_peer_that_lacks_the_active_format_is_rejected() {
     let testbed = TestCluster::default();
-    let one = other(&testbed, me(1, 1)).await;
-    one.network.set_active_format(Format(8));
-    one.network.set_active_format(Format(7));
-    let behind = other(&testbed, knowing("6-7", 2)).await;
+    let one = other(&testbed, knowing("10-11", 1)).await;
+    one.network.set_active_format(Format(11));
+    one.network.set_active_format(Format(10));
+    let behind = other(&testbed, knowing("9-10", 2)).await;
     let told = why(behind.call(one.id, ECHO, "").await);
-    assert!(told.contains("this node format 8") && told.contains("a program that knows format 8"), "{told}");
-    let ahead = other(&testbed, knowing("8-9", 3)).await;
+    assert!(told.contains("this node format 11") && told.contains("a program that knows format 11"), "{told}");
+    let ahead = other(&testbed, knowing("11-12", 3)).await;
     assert_eq!(ahead.call(one.id, ECHO, "still").await.unwrap(), "still");
 }
 
@@ -170,6 +180,6 @@ async fn a_peer_with_another_frame_layout_gets_a_version_error() {
     let mut tcp = tokio::net::TcpStream::connect(testbed.address(1)).await.unwrap();
     // This is the hello of a binary from before formats were introduced.
     let told = bad_peers::say(&mut tcp, &[6, 0, 0, 0, 1, 1, 2, 3, 4, 5]).await;
-    assert!(told.contains("it knows format 1,") && told.contains("Start that node"), "{told}");
+    assert!(told.contains("it knows format 1,") && told.contains("Stop all nodes"), "{told}");
     assert_eq!(one.network.counters().refused["version"], 1);
 }
