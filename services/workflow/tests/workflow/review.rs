@@ -148,13 +148,16 @@ fn a_rule_that_is_broken_later_stops_only_a_migrated_run() {
 
 #[test]
 fn a_call_that_is_refused_under_a_stricter_rule_reaches_no_catch() {
-    let reserve = with(step("reserve", &["Reserve"]), "caught", true);
-    let test = migrated(json!([[step("charge", &[])], [wait("go", None)], [reserve], [step("refund", &["Credit"])]]));
-    test.fail("Reserve", Reason::bad_request("unknown_field").because("there is no field colour"), 3);
-    test.signal("go", Value::Null).unwrap();
-    (0..3).for_each(|n| test.advance(n * SECOND));
-    test.assert_stopped(ID, "there is no field colour");
-    assert_eq!(test.effects(), "Debit");
+    for reason in ["unknown_field", "bad_query", "missing_path", "protected_field", "weak_password"] {
+        let reserve = with(step("reserve", &["Reserve"]), "caught", true);
+        let test =
+            migrated(json!([[step("charge", &[])], [wait("go", None)], [reserve], [step("refund", &["Credit"])]]));
+        test.fail("Reserve", Reason::bad_request(reason).because("the request is refused"), 3);
+        test.signal("go", Value::Null).unwrap();
+        (0..3).for_each(|n| test.advance(n * SECOND));
+        test.assert_stopped(ID, "the request is refused");
+        assert_eq!(test.effects(), "Debit", "{reason}");
+    }
 }
 
 fn with_stopped_child() -> Test {

@@ -18,7 +18,17 @@ use sdk::prelude::*;
 use std::time::Duration;
 
 /// The reasons with which the stricter checks of requests and retries refuse what a migrated step could once do.
-const STRICTER_REASONS: [&str; 5] = ["unknown_field", "bad_field", "bad_id", "bad_table", "unsafe_retry"];
+const STRICTER_REASONS: [&str; 9] = [
+    "bad_field",
+    "bad_id",
+    "bad_query",
+    "bad_table",
+    "missing_path",
+    "protected_field",
+    "unknown_field",
+    "unsafe_retry",
+    "weak_password",
+];
 /// A page of a prediction has this many runs, so that it ends well within the time of a call.
 const PAGE_RUNS: i64 = 32;
 const CHECKS_AT_ONCE: usize = 4;
