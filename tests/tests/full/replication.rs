@@ -18,7 +18,7 @@ const LEASES_END: Duration = Duration::from_secs(12);
 async fn increment_all(cluster: &Cluster, number: usize, round: i64) -> Result<()> {
     let client = cluster.client(number).await?;
     for key in (0..KEYS).map(|n| format!("k{n}")) {
-        let request = services::cache::IncrementRequest { key: key.clone(), value: 1 };
+        let request = services::cache::IncrementRequest { key: key.clone(), value: 1, ..Default::default() };
         let value = client.call(request).await.with_context(|| format!("{key} in round {round}"))?.value;
         ensure!(value == round, "{key} is {value} in round {round}");
     }

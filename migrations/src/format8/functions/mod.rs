@@ -61,7 +61,7 @@ fn migrate_function(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
 /// Makes the function private if it has a trigger of 2026, or is about to get one. Returns whether it was public.
 fn close_url(tx: &Tx, record: &mut Record) -> Result<bool> {
     let is_exposed =
-        |private: bool, schedule: &str, topic: &str| !private && !(schedule.is_empty() && topic.is_empty());
+        |private: bool, schedule: &str, topic: &str| !private && (!schedule.is_empty() || !topic.is_empty());
     let function = &mut record.shown;
     let mut was_public =
         is_of_2026(function.reserved) && is_exposed(function.private, &function.schedule, &function.topic);
