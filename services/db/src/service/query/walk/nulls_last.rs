@@ -10,7 +10,7 @@ use super::{Cursor, Found};
 use crate::service::record::keys::KEYS_MAX;
 use sdk::{Read, Result};
 use service_support_query::sort_key::{Direction, SortKey, Span};
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::ControlFlow;
 
 /// The entries of a span whose keys begin with `prefix`. Their positions begin with `start` instead.
@@ -30,7 +30,9 @@ struct Merge {
 
 struct Head {
     created: i64,
-    runs: Vec<(Run, Cursor)>,
+    first: (Run, Cursor),
+    /// The other runs that have reached the same record, which is rare.
+    others: Vec<(Run, Cursor)>,
 }
 
 /// Works like [`super::walk`] for spans with their prefixes. `expected` is the likely number of rows in each.
@@ -58,11 +60,11 @@ pub fn walk<'a>(
                 merge.advance(rows, run, cursor)?;
             }
         }
-        let Some((position, Head { created, runs })) = merge.heads.pop_first() else { return Ok(0) };
+        let Some((position, Head { created, first, others })) = merge.heads.pop_first() else { return Ok(0) };
         if visit(Found { key: position.directed(direction), created, record: None })?.is_break() {
             return Ok(merge.heads.len());
         }
-        runs.into_iter().try_for_each(|(run, cursor)| merge.advance(rows, run, cursor))?;
+        [first].into_iter().chain(others).try_for_each(|(run, cursor)| merge.advance(rows, run, cursor))?;
     }
 }
 
@@ -89,10 +91,13 @@ impl Merge {
     fn advance(&mut self, rows: &impl Read, mut run: Run, mut cursor: Cursor) -> Result<()> {
         let Some(Found { key, created, .. }) = cursor.next(rows)? else { return Ok(()) };
         let rest = key.directed(self.direction);
-        let position = run.start.then(&rest);
         let is_early = |at: &usize| rest.0[*at] == SortKey::nothing_around(rest.0[*at]).0;
         let Some(at) = value_offsets(&rest.0).find(is_early) else {
-            self.heads.entry(position).or_insert(Head { created, runs: vec![] }).runs.push((run, cursor));
+            let position = if run.start.0.is_empty() { rest } else { run.start.then(&rest) };
+            match self.heads.entry(position) {
+                Entry::Occupied(head) => head.into_mut().others.push((run, cursor)),
+                Entry::Vacant(place) => _ = place.insert(Head { created, first: (run, cursor), others: vec![] }),
+            }
             return Ok(());
         };
         let skipped = self.early_entries(&run, &rest.0, at);
@@ -101,7 +106,7 @@ impl Merge {
             Direction::Descending => run.span.to = skipped.span.from.clone(),
         }
         self.postpone(skipped.start.clone(), skipped);
-        self.postpone(position, run);
+        self.postpone(run.start.then(&rest), run);
         Ok(())
     }
 
