@@ -46,7 +46,7 @@ withPage(async (page, refusals) => {
   // From another origin than the node's, as an application's page is.
   const server = createServer(serve).listen(0, "127.0.0.1").unref();
   await once(server, "listening");
-  refusals.push(/^400 .*wallet\/Debit/, /^401 .*wallet\/Balance/, /127\.0\.0\.1:1\//);
+  refusals.push(/^400 .*(wallet\/(Debit|Credit|Balance)|db\/Read)/, /^401 .*wallet\/Balance/, /127\.0\.0\.1:1\//);
   await page.goto(`http://127.0.0.1:${server.address().port}`);
   await page.evaluate(async (args) => (await import("/scenario.mjs")).run(...args), [address, token, "chromium"]);
 

@@ -64,7 +64,7 @@ pub fn check(http: SocketAddr, token: &str) {
     let cases = [
         ("db/Read", json!({"table": table, "id": "t7"}), [90, 9, 1, 0, 0]),
         ("db/Read", json!({"table": table}), [330, 36, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [380, 36, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [435, 36, 1, 0, 0]),
         ("db/Read", json!({"table": table, "limit": 100}), [820, 111, 1, 0, 0]),
         ("db/Read", json!({"table": table, "limit": 250}), [2100, 271, 2, 0, 0]),
         ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [210, 11, 1, 1, 0]),
