@@ -103,7 +103,7 @@ impl Wallets {
     }
 }
 
-/// Returns the number of row operations in each entry of a second transfer, which also deletes the rows that the first
+/// Returns the number of row operations in each entry of a second transfer, which also removes the rows that the first
 /// one left.
 fn entries_of_transfer(is_local: bool) -> Vec<usize> {
     let to_id = (0..).map(|n| format!("b{n}")).find(|to| (shard_of(to) == shard_of("a")) == is_local).unwrap();
@@ -119,12 +119,12 @@ fn entries_of_transfer(is_local: bool) -> Vec<usize> {
 
 #[test]
 fn a_transfer_within_a_shard_is_one_commit() {
-    // The transfer writes two wallets, two statement lines and its idempotency record. It deletes the previous
-    // idempotency record, the row of the transfer in flight and the saga's row.
-    assert_eq!(entries_of_transfer(true), [8]);
+    // The transfer writes two wallets, two statement lines and its idempotency record, which replaces the previous one.
+    // It deletes the row of the transfer in flight and the saga's row.
+    assert_eq!(entries_of_transfer(true), [7]);
 }
 
 #[test]
 fn a_transfer_between_shards_is_three_commits_and_two_messages() {
-    assert_eq!(entries_of_transfer(false), [8, 6, 7]);
+    assert_eq!(entries_of_transfer(false), [7, 6, 7]);
 }

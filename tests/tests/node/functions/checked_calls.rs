@@ -32,7 +32,7 @@ async fn a_request_to_a_database_means_the_same_for_every_json_caller() -> Resul
         ("Read", json!({"id": null}), "bad_id"),
         ("Count", json!({"colour": 1}), "unknown_field"),
         ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "bad_field"),
-        ("Create", json!({"record": {"n": 1}, "returning": {}}), "an object is not a bool"),
+        ("Create", json!({"record": {"n": 1}, "returning": {}}), "bad_body"),
     ] {
         request["table"] = "new/t".into();
         let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;

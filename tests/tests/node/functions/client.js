@@ -5,9 +5,9 @@ const failure = (call) => call.catch((error) => error.reason ?? error.message);
 
 const cases = {
   async records() {
-    for (const id of ["a", "b", "c"]) await commons.db.create({ table: "t", record: { id } }, { key: id });
+    for (const id of ["a", "b", "c"]) await commons.db.create({ table: "app/t", record: { id } }, { key: id });
     const ids = [];
-    for await (const { id } of commons.db.read.items({ table: "t", orderBy: "id", limit: 2 })) ids.push(id);
+    for await (const { id } of commons.db.read.items({ table: "app/t", orderBy: "id", limit: 2 })) ids.push(id);
     return ids;
   },
   async bytes() {

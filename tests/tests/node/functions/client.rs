@@ -12,6 +12,7 @@ const WORKFLOW: &str =
 async fn deployed_code_has_the_methods_of_the_client() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
+    http.call("/v1/db/SetSchema", &json!({"database": "app", "tables": {"t": {}}})).await?.done()?;
     http.deploy("client", SOURCE, json!({})).await?;
     http.call_compiled("/v1/workflow/Deploy", json!({"source": WORKFLOW, "scopes": ["helloworld"]})).await?.done()?;
     let option = "idempotencyKey: in deployed code, this call has only the option key";
@@ -48,6 +49,7 @@ async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
     const PASSWORD: &str = "Qz8!vKw3#pXj";
     let node = node().await?;
     let http = node.caller();
+    http.call("/v1/db/SetSchema", &json!({"database": "app", "tables": {"t": {}}})).await?.done()?;
     http.deploy("client", SOURCE, json!({"scopes": ["user:SetPassword", "user:Update"]})).await?;
     let ada = json!({"id": "ada", "username": "ada", "email": "ada@example.com", "password": "the first password"});
     http.call("/v1/user/Create", &ada).await?.done()?;

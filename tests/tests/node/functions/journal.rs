@@ -1,6 +1,6 @@
 //! Tests that ordinary code takes effect once through retries, changed headers and callers who leave.
 
-use super::{TIMEOUT, node};
+use super::{TIMEOUT, assert_error, node};
 use anyhow::Result;
 use serde_json::{Value, json};
 use tests::http::Http;
@@ -43,8 +43,13 @@ async fn a_retry_sees_what_the_earlier_attempt_saw_unless_that_keeps_it_from_suc
             .json()
     };
     let routes = ["observations", "polls", "marks", "branches", "charges", "reports", "fallback", "large"];
-    for route in routes.iter().chain(&routes).chain(&["changes"]) {
+    for route in routes.iter().chain(&["changes"]) {
         assert_eq!(call(route).await?["reason"], "function_failed", "{route}");
+    }
+    // A retry that fails again says so if it could not repeat its writes on new replies either.
+    for route in routes {
+        let reason = call(route).await?["reason"].take();
+        assert!(reason == "function_failed" || reason == "unsafe_retry", "{route}: {reason}");
     }
     tokio::try_join!(set(&http, "gate", "open"), set(&partner, "gate", "open"))?;
     for route in routes {
@@ -127,10 +132,8 @@ async fn changed_headers_never_repeat_a_visit_or_reveal_its_response() -> Result
         let refused = visit(key, headers).await?;
         assert_eq!([&refused["reason"], &refused["outcome"]], ["request_id_reused", "ran"], "{refused}");
     }
+    assert_eq!(visit("guessable", &[new]).await?["reason"], "guessable_key");
     assert_eq!(count(&http, "pays").await?, "2");
-    // Visitors with other credentials may have chosen the same guessable key.
-    assert!(visit("guessable", &[new]).await?["ticket"].is_string());
-    assert_eq!(count(&http, "pays").await?, "3");
     node.check_no_panic()
 }
 
@@ -154,7 +157,7 @@ async fn a_streamed_response_is_stored_or_if_too_long_is_made_again_while_its_ca
 }
 
 #[tokio::test]
-async fn a_function_finishes_after_its_caller_has_left_and_dropped_timers_are_logged() -> Result<()> {
+async fn a_function_finishes_after_its_caller_has_left_and_dropped_timers_are_reported() -> Result<()> {
     let (node, http) = start().await?;
     let (body, token) =
         (json!({"name": "code", "request": {"route": "waits"}}).to_string(), node.token().unwrap_or_default());
@@ -169,11 +172,10 @@ async fn a_function_finishes_after_its_caller_has_left_and_dropped_timers_are_lo
     }
     let source = "export class Late { state = { n: 0 }; add() { setTimeout(() => this.state.n++, 5000) } }";
     http.call_compiled("/v1/actor/Deploy", json!({ "source": source })).await?.done()?;
-    http.call("/v1/actor/Call", &json!({"class": "Late", "key": "a", "method": "add"})).await?.done()?;
-    for (path, body) in [("/v1/function/Logs", json!({"name": "code"})), ("/v1/actor/Logs", json!({"class": "Late"}))] {
-        let logged = || async { Ok(http.call(path, &body).await?.text().find("ended before 1 of its timers")) };
-        wait::until(path, TIMEOUT, logged).await?;
-    }
+    let added = http.call("/v1/actor/Call", &json!({"class": "Late", "key": "a", "method": "add"})).await?.json()?;
+    assert_error(&added, "actor_failed", "ended before 1 of its timers");
+    let logs = async || http.function("Logs", json!({"name": "code"})).await;
+    wait::until("the log", TIMEOUT, || async { Ok(logs().await?.text().find("ended before 1 of its timers")) }).await?;
     node.check_no_panic()
 }
 

@@ -56,7 +56,8 @@ const MAILING: &str = r#"const send = (service, endpoint, request) => async () =
   await commons.call(service, endpoint, { subject: "Order", ...request });
   if (!(await fetch("http://127.0.0.1/ship")).ok) throw new Error("the carrier is down");
 };
-export const order = workflow((flow, { service, endpoint, request }) => flow.step("pay", send(service, endpoint, request)));"#;
+export const order = workflow((flow, { service, endpoint, request }) => flow.step("pay",
+  send(service, endpoint, request), { retries: 5 }));"#;
 const MAILING_TEST: &str = r#"export async function lateRetries(t) {
   const calls = [
     { service: "email", endpoint: "Send", request: { from: "Shop", to: "ann@example.com", textBody: "Thanks" } },

@@ -104,14 +104,13 @@ async fn a_function_calls_services_within_its_scopes_and_a_retry_does_not_pay_tw
     let source = "exports.relay = async ({ body }) => {
         const times = Array.from({ length: body.times ?? 1 }, () => commons.call(body.service, body.endpoint, body.body));
         return Promise.all(times).then((all) => ({ ...all[0], env: process.env.A }), ({ code, detail }) => ({ code, detail })) }";
-    // The server overwrites a context that a client sends.
-    let forged = json!({"scopes": ["admin"], "request_id": "", "depth": 0, "time_ms": 0});
+    let forged = json!({"name": "relay", "runtime": "js", "source": source, "context": {"scopes": ["admin"]}});
+    assert_error(&deployer.function("Deploy", forged).await?.json()?, "unknown_field", "context");
     for (scopes, code) in [(json!(["db"]), 403), (json!(["admin"]), 400), (json!(["walet"]), 400)] {
-        let request = json!({"name": "relay", "runtime": "js", "source": source, "scopes": scopes, "context": forged});
+        let request = json!({"name": "relay", "runtime": "js", "source": source, "scopes": scopes});
         assert_eq!(deployer.function("Deploy", request).await?.code, code, "{scopes}");
     }
-    let function =
-        deployer.deploy("relay", source, json!({"env_vars": {"A": "secret:greeting"}, "context": forged})).await?;
+    let function = deployer.deploy("relay", source, json!({"env_vars": {"A": "secret:greeting"}})).await?;
     assert_eq!(function["scopes"], json!(["function", "wallet", "secret:read"]));
     let credit =
         json!({"service": "wallet", "endpoint": "Credit", "times": 20, "body": {"amount": 5, "reference": "tip"}});

@@ -37,7 +37,9 @@ async fn failed_runs_dead_letters_and_waiting_events_are_counted_until_they_are_
     let source = "export default { async fetch(r) { return new Response('', await r.json()); } }";
     root.deploy("ship", source, json!({ "topic": "orders" })).await?;
     for status in [200, 500, 200, 200] {
-        root.call("/v1/event/Publish", &json!({ "topic": "orders", "message": { "status": status } })).await?.done()?;
+        root.call("/v1/event/Publish", &json!({ "topic": "orders", "key": "a", "message": { "status": status } }))
+            .await?
+            .done()?;
     }
 
     let [actor, group, topic] =

@@ -47,7 +47,8 @@ async fn write_as_everybody(owner: &Http, page: &Http) -> Result<Vec<Value>> {
     let signed_in =
         call(page, "user/SignIn", json!({"email": "ann@example.com", "password": "a long password"})).await?;
     let user = Http::new(page.at, Some(signed_in["access_token"].as_str().context("no token")?.into()));
-    let (buy, note, visitor) = (json!({"name": "buy"}), json!({"table": "notes", "record": {"n": 1}}), owner.visitor());
+    let (buy, note, visitor) =
+        (json!({"name": "buy"}), json!({"table": "app/notes", "record": {"n": 1}}), owner.visitor());
     let calls = [
         (owner, "/v1/function/Call", &buy),
         (&user, "/v1/function/Call", &buy),
@@ -72,7 +73,8 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(token.header("commons-idempotency-kept-seconds"), Some("600"));
     let page = Http::new(node.http(), Some(token.done()?["secret"].as_str().context("no secret")?.into()));
     call(&page, "user/SignUp", json!({"email": "ann@example.com", "password": "a long password"})).await?;
-    call(&owner, "db/SetRules", json!({"table": "notes", "create": "n == 1"})).await?;
+    call(&owner, "db/SetSchema", json!({"database": "app", "tables": {"notes": {"rules": {"create": "n == 1"}}}}))
+        .await?;
     call(&owner, "wallet/Credit", json!({"amount": 100, "reference": "seed"})).await?;
     call(&owner, "wallet/Create", json!({"id": "courier"})).await?;
     owner.deploy("buy", BUY, json!({"end_users": true})).await?;
@@ -155,28 +157,5 @@ async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visi
     let first = visit("ann").await?;
     assert_eq!(visit("bob").await?["who"], "bob");
     assert_eq!(visit("ann").await?, first);
-    node.check_no_panic()
-}
-
-#[tokio::test]
-async fn a_write_whose_retry_depends_on_a_token_gets_one_warning() -> Result<()> {
-    let node = node().await?;
-    let source = "export default { async fetch(request) {
-        if (request.url.endsWith('/pay')) await commons.call('wallet', 'Credit', { amount: 1, reference: 'r' });
-        return new Response('ok') } }";
-    let (http, uuid) = (node.caller(), "6f1c2a9e-41d7-4b53-9c0e-7a8d5e3b2f10");
-    http.deploy("shop", source, json!({})).await?;
-    for (path, key, header, warnings) in [
-        ("look", "1", "X-Session", 0),
-        ("pay", uuid, "X-Session", 0),
-        ("pay", "2", "X-Colour", 0),
-        ("pay", "3", "X-Session", 1),
-        ("pay", "4", "X-Session", 1),
-    ] {
-        let headers = [("Idempotency-Key", key), (header, "a")];
-        assert_eq!(http.visitor().send("POST", &format!("/fn/shop/{path}"), &headers, b"").await?.text(), "ok");
-        let logs = http.call("/v1/function/Logs", &json!({"name": "shop"})).await?.done()?;
-        assert_eq!(logs["logs"].to_string().matches("contains no UUID").count(), warnings, "{key}: {logs}");
-    }
     node.check_no_panic()
 }

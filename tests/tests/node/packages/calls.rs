@@ -197,7 +197,7 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
     }
 
     let calls = [("my-rooms", "Book"), ("my-rooms", "Echo"), ("my-rooms.wallet", "Balance")];
-    let source = "export default ({ body }) => commons.call(...body.to, { slot: '9' })
+    let source = "export default ({ body }) => commons.call(...body.to, body.request)
         .then(() => ({ status: 200 }), (error) => ({ status: error.code }))";
     let rows = [
         ("*", [200, 200, 403]),
@@ -212,12 +212,13 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
         let (token, function) = (owner.new_token("local", &[scope]).await?, format!("caller{number}"));
         owner.deploy(&function, source, json!({"scopes": [scope]})).await?;
         for (to, status) in calls.into_iter().zip(expected) {
+            let request = if to.1 == "Book" { json!({"slot": "9"}) } else { json!({}) };
+            assert_eq!(code(&token, &format!("{}/{}", to.0, to.1), request.clone()).await?, status, "{scope} {to:?}");
             assert_eq!(
-                code(&token, &format!("{}/{}", to.0, to.1), json!({"slot": "9"})).await?,
+                owner.invoke(&function, json!({"to": to, "request": request})).await?["status"],
                 status,
                 "{scope} {to:?}"
             );
-            assert_eq!(owner.invoke(&function, json!({"to": to})).await?["status"], status, "{scope} {to:?}");
         }
         let suggests = token.call("/v1/my-room/Book", &json!({})).await?.text().contains("my-rooms");
         assert_eq!(suggests, expected[..2].contains(&200), "{scope}");

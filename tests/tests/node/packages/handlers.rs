@@ -43,9 +43,10 @@ async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
 
 async fn install(http: &Http, name: &str) -> Result<()> {
     let times = json!({"properties": {"times": {"type": "integer", "default": 1}}});
+    let request = json!({"properties": {"times": times["properties"]["times"], "refuse": {}, "reply": {}}});
     let interface = json!({"endpoints": {
-        "Pay": {"errors": {"declined": 402}},
-        "Echo": {"request": times, "response": times, "errors": {"taken": 409}},
+        "Pay": {"request": {"properties": {"refuse": {}}}, "errors": {"declined": 402}},
+        "Echo": {"request": request, "response": times, "errors": {"taken": 409}},
         "Look": {"reads": true},
     }});
     let grants = ["cache:Increment", "fetch:127.0.0.1", "public:hook"];

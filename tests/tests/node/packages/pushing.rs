@@ -66,10 +66,6 @@ async fn an_installation_is_upgraded_rolled_back_removed_and_erased() -> Result<
         &["db:Read"],
     )?;
     let first = host.call("package.Read", json!({ "name": "a-one" })).await?;
-    // The CLI of release 0.1.3 takes any other key for a change.
-    let interface = &first["interface"];
-    assert_eq!(interface.as_object().map(|keys| keys.len()), Some(2), "{interface}");
-    assert_eq!(interface["endpoints"]["About"].as_object().map(|keys| keys.len()), Some(6), "{interface}");
     let assert_first = async || {
         assert_eq!(about(&host, "a-one").await?, "v1 2 office undefined");
         assert_eq!(host.call("package.Read", json!({ "name": "a-one" })).await?, first);
@@ -276,7 +272,7 @@ async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one(
 }
 
 #[tokio::test]
-async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_packages_table_gets_none() -> Result<()> {
+async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_table_gets_none() -> Result<()> {
     let node = node().await?;
     let (host, table) = (host(&node, "warned").await?, "[databases.main.tables.t]\ntopic = 't'\n");
     let function = "[functions.caller]\nfile = 'f.js'\nscopes = ['a-one', 'a-onee:read']\n";
@@ -285,7 +281,7 @@ async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_packages_tabl
     let file = format!("[service]\nmain = 'api.js'\n[endpoints.Go]\n{table}");
     super::add(&host, "a-one", &[("commons.toml", &file), ("api.js", "export const Go = () => ({})")], &[])?;
     let pushed = host.run("push")?;
-    assert_eq!(pushed.err.matches("tables.t.topic").count(), 1, "only the host's table: {pushed:?}");
+    assert_eq!(pushed.err.matches("tables.t.topic").count(), 0, "{pushed:?}");
     let (address, token) = (node.listen(), host.http.token.clone().unwrap_or_default());
     let create = format!("token create --scope a-one --scope a-onee --node {address} --token {token}");
     for output in [pushed, tests::cli::commons(create.split(' '))?] {

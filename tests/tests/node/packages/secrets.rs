@@ -22,6 +22,7 @@ async fn an_installation_reads_the_current_value_of_its_secrets_and_no_others() 
         set(key, value).await?;
     }
     add(&host, "a-one", &[("commons.toml", PACKAGE), ("api.js", API)], &[])?;
+    host.done("push")?;
     let without = std::fs::read_to_string(host.folder.join("commons.toml"))?;
     host.write("commons.toml", format!("{without}env.KEY = 'secret:key'\n"))?;
     assert_has(&host.done("push")?, &["it reads the secret key at each call"]);

@@ -85,6 +85,7 @@ async fn installations_count_against_their_host_and_are_erased_even_across_a_cra
     names.iter().try_for_each(|name| add_probe(&host, name, &[]))?;
     host.done("push")?;
     for name in names {
+        host.call(&format!("{name}.db.CreateIndex"), json!({"table": "t", "field": "n"})).await?;
         let steps = json!([
             ["cache", "Set", {"key": "k", "value": "v".repeat(100_000)}],
             ["db", "Create", {"table": "t", "record": {"id": "1"}}],

@@ -121,6 +121,8 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
     let site = Site::with_desk().await?;
     let (shop, flags) = (&site.shop, "--account shop --installation desk-a");
     call(shop, "desk-a.space/Create", json!({"name": "docs/a", "object": "aGk="})).await?;
+    call(shop, "desk-a.db/Create", json!({"table": "marks", "record": {"n": 1}})).await?;
+    call(shop, "db/CreateIndex", json!({"table": "orders", "field": "n"})).await?;
     let order = json!({"service": "host.db", "endpoint": "Create", "request": {"table": "orders", "record": {"n": 1}}});
     let order = async |id: &str| -> Result<Value> { shop.call_with_id("/v1/desk-a/Try", &order, id).await?.done() };
     order("first").await?;

@@ -165,10 +165,8 @@ async fn a_rename_that_is_repeated_after_a_restore_keeps_the_field_in_earlier_ev
     define("price", json!({})).await?;
     // The node itself answers the webhook with an error.
     let url = format!("http://{}/v1/missing/Endpoint", site.node.listen());
-    let hook = json!({"topic": "items", "group": "g", "max_attempts": 1, "url": url});
-    for endpoint in ["event/ConfigureGroup", "event/SetWebhook"] {
-        call(&site.shop, endpoint, hook.clone()).await?;
-    }
+    call(&site.shop, "event/ConfigureGroup", json!({"topic": "items", "group": "g", "max_attempts": 1})).await?;
+    call(&site.shop, "event/SetWebhook", json!({"topic": "items", "group": "g", "url": url})).await?;
     call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"price": 7}})).await?;
     site.back_up()?;
     define("fee", json!({"price": "fee"})).await?;

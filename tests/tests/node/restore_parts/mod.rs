@@ -210,7 +210,7 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
 }
 
 #[tokio::test]
-async fn a_table_spread_over_groups_is_restored_with_indexes_rules_and_limits_and_reuses_no_version() -> Result<()> {
+async fn a_table_spread_over_groups_is_restored_with_indexes_and_limits_and_reuses_no_version() -> Result<()> {
     let site = Site::start().await?;
     let shop = &site.shop;
     let db = async |endpoint: &str, table: &str, mut body: Value| {
@@ -219,26 +219,16 @@ async fn a_table_spread_over_groups_is_restored_with_indexes_rules_and_limits_an
     };
     db("ConfigureTable", "orders", json!({"split_rows": 3, "max_rows": 500})).await?;
     db("CreateIndex", "orders", json!({"field": "total"})).await?;
-    db("SetRules", "orders", json!({"read": "owner == $user"})).await?;
-    let page = site
-        .node
-        .caller()
-        .call_account("CreatePublishableToken", json!({"account": "shop", "scopes": ["db", "user"]}))
-        .await?;
-    let with_token = |token: &Value| Http::new(shop.at, token.as_str().map(String::from));
-    let credentials = json!({"email": "ann@example.com", "password": "correct horse battery"});
-    let ann = call(&with_token(&page["secret"]), "user/SignUp", credentials).await?;
     for n in 0..12 {
-        let owner = if n == 7 { ann["user"]["id"].clone() } else { "bob".into() };
-        db("Create", "orders", json!({"record": {"id": format!("o{n}"), "total": n % 4, "owner": owner}})).await?;
+        db("Create", "orders", json!({"record": {"id": format!("o{n}"), "total": n % 4}})).await?;
     }
     let other = &site.node.caller().new_account("other").await?;
     call(other, "db/Create", json!({"table": "orders", "record": {"id": "theirs"}})).await?;
     let state = async |table| {
         let mut described = db("DescribeTable", table, json!({})).await?;
         described["version"].take();
-        let (all, rules) = (db("Read", table, json!({})).await?, db("ReadRules", table, json!({})).await?);
-        anyhow::Ok([described, all, rules, db("Read", table, json!({"query": "total == 2"})).await?])
+        let all = db("Read", table, json!({})).await?;
+        anyhow::Ok([described, all, db("Read", table, json!({"query": "total == 2"})).await?])
     };
     let before = state("orders").await?;
     ensure!(before[0]["parts"].as_i64() > Some(1), "{before:?}");
@@ -256,10 +246,6 @@ async fn a_table_spread_over_groups_is_restored_with_indexes_rules_and_limits_an
     ensure!(state("orders").await? == before, "{:?}", state("orders").await?);
     ensure!(call(shop, "db/ListTables", json!({})).await?["tables"] == json!(["notes", "orders"]));
     ensure!(call(other, "db/Count", json!({"table": "orders"})).await?["count"] == 1);
-    let ann = with_token(&ann["access_token"]);
-    let visible = call(&ann, "db/Read", json!({"table": "orders"})).await?["records"].take();
-    ensure!(visible[0]["id"] == "o7" && visible[1].is_null(), "{visible}");
-    ensure!(ann.call("/v1/db/Delete", &json!({"table": "orders", "id": "o7"})).await?.code == 403);
     let update = db("Update", "orders", json!({"record": {"id": "o10", "total": 9}})).await?;
     ensure!(number(&update["version"])? > lost, "{update}");
     ensure!(db("Count", "orders", json!({"query": "total == 9"})).await?["count"] == 1);

@@ -298,6 +298,7 @@ async fn pushed_pages_call_the_account_that_they_are_restored_or_imported_into()
 async fn a_function_with_writes_on_both_sides_of_the_point_does_not_run_again() -> Result<()> {
     let site = Site::start().await?;
     let shop = &site.shop;
+    call(shop, "db/CreateIndex", json!({"table": "orders", "field": "n"})).await?;
     let create = "await commons.call('db', 'Create', {table: 'orders', record: {id: crypto.randomUUID()}})";
     let read = "await commons.call('secret', 'Get', {key: 'open'})";
     let source = format!("export default async () => {{ {create}; {read}; return {create} }}");
@@ -327,6 +328,7 @@ async fn a_function_that_outlasts_the_restore_of_its_table_does_not_succeed() ->
     let shop = &site.shop;
     shop.deploy("order", SCRIPT, json!({"scopes": ["db", "secret"], "timeout": 300})).await?;
     call(shop, "db/Create", json!({"table": "orders", "record": {"n": 1}})).await?;
+    call(shop, "db/CreateIndex", json!({"table": "other", "field": "n"})).await?;
     site.back_up()?;
     let order = async |table: &str, waits: bool| {
         anyhow::Ok(shop.call_with_id("/fn/order", &json!({"table": table, "waits": waits}), "a").await?)

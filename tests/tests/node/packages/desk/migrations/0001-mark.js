@@ -1,3 +1,3 @@
 /* global commons */
 
-export const migrate = () => commons.db.create({ table: "marks", record: { id: "first" } });
+export const migrate = () => commons.db.create({ table: "main/marks", record: { id: "first" } });

@@ -22,8 +22,8 @@ export const grantsApply = (t) =>
       ["host.the-ledger", "Add", {}, "ok"],
       ["email", "Send", mail, "403"],
       ["host.secret", "Get", { key: "key" }, "403"],
-      ["host.db", "Read", { table: "marks" }, "403"],
-      ["the-ledger.db", "Read", { table: "lines" }, "403"],
+      ["host.db", "Read", { table: "main/marks" }, "403"],
+      ["the-ledger.db", "Read", { table: "main/lines" }, "403"],
     ]) {
       t.equal(await desk.try({ service, endpoint, request }), { result }, service);
     }
@@ -34,9 +34,9 @@ export const grantsApply = (t) =>
     t.equal(seen, ["http://127.0.0.1/", "http://127.0.0.1/away"]);
     await t.settle();
     t.equal((await t.owner.email.outbox()).mails.length, 1);
-    t.equal(await t.owner.service("the-ledger.db").count({ table: "lines" }), { count: 1 });
-    t.equal([await inside(t, "db").count({ table: "marks" }), await t.owner.db.count({ table: "marks" })], [{ count: 1 }, { count: 0 }]);
-    for (const call of [() => ann.service("under-test").try(), () => ann.service("under-test.db").read({ table: "marks" })]) {
+    t.equal(await t.owner.service("the-ledger.db").count({ table: "main/lines" }), { count: 1 });
+    t.equal([await inside(t, "db").count({ table: "main/marks" }), (await t.owner.db.listTables()).tables], [{ count: 1 }, []]);
+    for (const call of [() => ann.service("under-test").try(), () => ann.service("under-test.db").read({ table: "main/marks" })]) {
       t.equal(await call().catch((error) => error.code), 403);
     }
 

@@ -1,3 +1,3 @@
 /* global commons */
 
-export const Add = async () => void (await commons.db.create({ table: "lines", record: { amount: 1 } }));
+export const Add = async () => void (await commons.db.create({ table: "main/lines", record: { amount: 1 } }));
