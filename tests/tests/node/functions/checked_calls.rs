@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use tests::http::Http;
 use tests::{Setup, Verb, cli, wait};
 
-const RELAY: &str = "export default ({ body }) => commons.call(...body.call).catch(({ reason }) => ({ reason }))";
+const RELAY: &str =
+    "export default ({ body }) => commons.call(...body.call).catch(({ reason, detail }) => ({ reason, detail }))";
 
 async fn must(http: &Http, path: &str, request: Value) -> Result<Value> {
     http.call(&format!("/v1/{path}"), &request).await?.done()
@@ -32,7 +33,7 @@ async fn a_request_to_a_database_means_the_same_for_every_json_caller() -> Resul
         ("Read", json!({"id": null}), "bad_id"),
         ("Count", json!({"colour": 1}), "unknown_field"),
         ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "bad_field"),
-        ("Create", json!({"record": {"n": 1}, "returning": {}}), "bad_body"),
+        ("Create", json!({"record": {"n": 1}, "returning": {}}), "an object is not a bool"),
     ] {
         request["table"] = "new/t".into();
         let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;

@@ -175,7 +175,7 @@ async fn a_function_finishes_after_its_caller_has_left_and_dropped_timers_are_re
     let added = http.call("/v1/actor/Call", &json!({"class": "Late", "key": "a", "method": "add"})).await?.json()?;
     assert_error(&added, "actor_failed", "ended before 1 of its timers");
     let logs = async || http.function("Logs", json!({"name": "code"})).await;
-    wait::until("the log", TIMEOUT, || async { Ok(logs().await?.text().find("ended before 1 of its timers")) }).await?;
+    wait::until("the log", TIMEOUT, || async { Ok(logs().await?.text().find("ended before its timers")) }).await?;
     node.check_no_panic()
 }
 

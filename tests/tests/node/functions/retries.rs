@@ -99,7 +99,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     clock.set(DAY_MS - 20 * MINUTE_MS)?;
     node.restart().await?;
     assert_eq!(write_as_everybody(&owner, &page).await?, first);
-    assert_eq!(balance(&owner, "").await?, "97");
+    assert_eq!(balance(&owner, "default").await?, "97");
     call(&owner, "event/Publish", json!({"topic": "orders", "message": {"order": "17"}})).await?;
     wait::until("the courier's fee", TIMEOUT, || async {
         Ok((balance(&owner, "courier").await? == "1").then_some(()))
@@ -117,7 +117,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(balance(&owner, "courier").await?, "1");
     let later = write_as_everybody(&owner, &page).await?;
     assert!(later.iter().zip(&first).all(|(later, first)| later != first), "{later:?}");
-    assert_eq!(balance(&owner, "").await?, "93");
+    assert_eq!(balance(&owner, "default").await?, "93");
 
     // A request id whose stored reply has expired creates another record, and leaves the first one alone.
     for (create, field, list) in CREATES {

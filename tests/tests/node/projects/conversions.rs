@@ -327,7 +327,7 @@ async fn retries_read_the_converted_records_and_steps_wait_for_a_held_table() ->
     let run = json!({"name": "order", "id": "a"});
     let has_failed = |status: &Value| status["status"] == "failed";
     let failed = || async { Ok(Some(project.call("workflow.Status", run.clone()).await?).filter(has_failed)) };
-    assert_has(&wait::until("the run", WAIT, failed).await?.to_string(), &["outdated_release"]);
+    assert_has(&wait::until("the run", WAIT, failed).await?.to_string(), &["upgrade the code"]);
     assert_eq!(sum(&project).await?, Some(900.0));
     project.call("workflow.Retry", json!({"name": "order", "id": "a", "upgrade": true})).await?;
     until_match(&project, "price == 600").await?;
