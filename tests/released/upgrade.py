@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Checks that the migration to format 8 loses nothing, opens nothing and repeats nothing in the recording `awkward-7`.
 
-    upgrade.py BINARY [one-node|backup|export|check|kills ...] [--all-kills]    default: all five
+    upgrade.py BINARY [one-node|backup|export|check|part|kills ...] [--all-kills]    default: all six
 
 one-node, backup,       that form of the recording is migrated, and is then compared with what `awkward.py` recorded
 export
 check                   `commons upgrade --check` names what will close or stop
+part                    `commons restore --account` names what it has closed
 kills                   a node that is killed at every fifth commit of the migration ends with the same rows as one that
                         is not. With `--all-kills`, it is killed at every commit.
 """
@@ -21,7 +22,7 @@ from pathlib import Path
 
 import awkward
 from awkward import RECORDING, RUNS
-from check import NODE_ENV, Json, admin_token, call, differences, must, push, set_clock
+from check import NODE_ENV, Json, admin_token, call, cli, cluster, differences, must, push, set_clock
 from forms import backup_flags, report, running
 from kills import check_kills
 
@@ -166,11 +167,17 @@ def check_beforehand(binary: str, root: Path) -> Iterator[str]:
     yield from unreported(done.stdout, REPORTED + STOPPED)
 
 
+def check_part(binary: str, root: Path) -> Iterator[str]:
+    flags = backup_flags(RECORDING, root)
+    with cluster(binary, root, 1):
+        yield from unreported(cli(binary, root, "restore", *flags, "--account", "acme"), REPORTED)
+
+
 def main() -> int:
     if len(sys.argv) < 2:
         raise SystemExit(__doc__)
     binary, *args = sys.argv[1:]
-    parts = [arg for arg in args if arg != "--all-kills"] or ["one-node", "backup", "export", "check", "kills"]
+    parts = [arg for arg in args if arg != "--all-kills"] or ["one-node", "backup", "export", "check", "part", "kills"]
     breaks = 0
     with tempfile.TemporaryDirectory() as folder:
         for part in parts:
@@ -179,6 +186,8 @@ def main() -> int:
             root = Path(folder, part)
             if part == "kills":
                 found = check_kills(binary, RECORDING, root, 1 if "--all-kills" in args else KILLS_EVERY)
+            elif part == "part":
+                found = check_part(binary, root)
             else:
                 found = check_beforehand(binary, root) if part == "check" else check_form(binary, part, root)
             for text in found:

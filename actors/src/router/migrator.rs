@@ -27,8 +27,11 @@ pub(super) fn start(router: &Router) {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while let Some(router) = router.upgrade().filter(|router| !router.meta().is_migrated()) {
             let meta = router.meta();
-            if let Some(progress) = meta.migration.as_ref().filter(|_| router.parts.cluster.leads(GroupId::META)) {
-                migrate(&router.parts, &meta, progress.from).await;
+            if let Some(progress) = meta.migration.as_ref().filter(|_| router.parts.cluster.leads(GroupId::META))
+                && migrate(&router.parts, &meta, progress.from).await
+            {
+                // This node's copy of the metadata shows the end only a moment later.
+                return;
             }
             drop(router);
             ticks.tick().await;
@@ -36,8 +39,9 @@ pub(super) fn start(router: &Router) {
     });
 }
 
-/// Runs the migration. It gives up if another node becomes the leader, or if a group is rebuilt and may have lost steps.
-async fn migrate(parts: &Parts, began_in: &Meta, from: Format) {
+/// Runs the migration, and returns whether it has ended. It gives up if another node becomes the leader, or if a group is
+/// rebuilt and may have lost steps.
+async fn migrate(parts: &Parts, began_in: &Meta, from: Format) -> bool {
     tracing::info!(%from, "migrating the cluster's data; no service runs until that has ended");
     let (run, mut position, began) = (Run::of_cluster(from), Position::default(), monotonic_now());
     let (mut progress, mut record_at) = (MigrationProgress { from, ..Default::default() }, began + PAUSE);
@@ -54,7 +58,8 @@ async fn migrate(parts: &Parts, began_in: &Meta, from: Format) {
         match round.await {
             Ok(true) => {
                 let seconds = (monotonic_now() - began).as_secs_f32();
-                return tracing::info!(seconds, "the migration has ended; `commons upgrade --report` shows its report");
+                tracing::info!(seconds, "the migration has ended; `commons upgrade --report` shows its report");
+                return true;
             }
             Ok(false) => progress.error = None,
             Err(error) => {
@@ -72,6 +77,7 @@ async fn migrate(parts: &Parts, began_in: &Meta, from: Format) {
             record_at = monotonic_now() + PAUSE;
         }
     }
+    false
 }
 
 /// Records the progress, or with `None` the end.

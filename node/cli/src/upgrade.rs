@@ -78,7 +78,7 @@ async fn check(target: &ConnectArgs, asked: &Check, format: Format) -> Result<()
     }
 }
 
-async fn report(client: &Client) -> Result<Vec<UpgradeFinding>, Failure> {
+pub async fn report(client: &Client) -> Result<Vec<UpgradeFinding>, Failure> {
     read_pages(client, |cursor| UpgradeReportRequest { cursor, ..Default::default() }).await
 }
 
@@ -98,7 +98,7 @@ async fn read_pages<R: Request<Response = UpgradeReportResponse, Kind = wire::en
 }
 
 /// Lists the findings by account, with those first that need an action.
-fn describe(findings: &[UpgradeFinding]) -> String {
+pub fn describe(findings: &[UpgradeFinding]) -> String {
     let mut sorted: Vec<_> = findings.iter().collect();
     sorted.sort_by_key(|finding| (&finding.account, !finding.needs_action(), &finding.text));
     let lines: Vec<String> = sorted.iter().map(|finding| output::one_line(&finding.to_string())).collect();

@@ -58,7 +58,7 @@ pub enum Verb {
         /// Retry even if a step may then take effect twice
         #[arg(long)]
         force: bool,
-        /// Move a pinned run to the version in use
+        /// Move the run to the version in use
         #[arg(long)]
         upgrade: bool,
         /// Run the failed steps without what their earlier attempts read and wrote
@@ -78,7 +78,7 @@ pub enum Verb {
         /// Only those that failed with this version of the workflow
         #[arg(value_name = "VERSION")]
         failed_with: Option<u32>,
-        /// Move pinned runs to the version in use
+        /// Move the runs to the version in use
         #[arg(long)]
         upgrade: bool,
     },

@@ -152,7 +152,7 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     assert!(workflow("list --status failed")?.contains("review a failed"));
     assert!(workflow("logs review")?.contains("rejected"));
     run(&node, &["workflow", "deploy", &file, "--env", "LENIENT=yes"])?;
-    workflow("retry review a")?;
+    workflow("retry review a --upgrade")?;
     assert_eq!(workflow("result review a")?, r#"{"title":"TEA"}"#);
     workflow(r#"start review b {"title":"Jam"}"#)?;
     assert_eq!(workflow("cancel review b")?, "review b is cancelled");

@@ -23,7 +23,7 @@ pub struct Rollback {
     /// Check the data and show the differences, but change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Roll back even though the data no longer fits the previous release
+    /// Roll back even though the data no longer fits the previous release, or a rule may then admit more
     #[arg(long)]
     force: bool,
     /// What a returning trigger does with the events since its removal

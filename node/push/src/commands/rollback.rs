@@ -59,9 +59,7 @@ impl Account {
         if !plan.mistakes.is_empty() || (!objections.is_empty() && !asked.force) {
             plan.mistakes.iter().map(Mistake::to_string).chain(objections).for_each(|why| report.remark(&why));
             let why = match plan.mistakes.is_empty() {
-                true => {
-                    ". The data no longer fits the previous release: let any waiting work finish, push a correction, or pass --force"
-                }
+                true => ". Remove the causes above, push a correction, or pass --force",
                 false => "",
             };
             return Err(Error::Run(format!("release {number} cannot be rolled back, so nothing was changed{why}")));

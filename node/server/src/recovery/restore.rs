@@ -60,6 +60,8 @@ pub enum RestoreError {
 pub struct Restored {
     pub cluster: ClusterId,
     pub node: NodeId,
+    /// The format of the restored data. A node migrates an earlier one when it starts.
+    pub format: wire::Format,
     /// The manifest of the backup that the restore started from.
     pub manifest: Manifest,
     /// The point in time to which the data was restored, in nanoseconds since 1970.
@@ -104,11 +106,11 @@ pub async fn restore(
             None => Ok(folder),
             Some(_) => Err(RestoreError::NotEmpty(data.into())),
         })?;
-    let (cluster, node) = build(store, &backup, &mut route, meta, changes, &draft, progress)
+    let (cluster, node, format) = build(store, &backup, &mut route, meta, changes, &draft, progress)
         .await
         .inspect_err(|_| discard(data, &created))?;
     publish(&draft, data).map_err(unwritable)?;
-    Ok(Restored { cluster, node, manifest: route.manifest, point_ns: route.point_ns, warnings: route.warnings })
+    Ok(Restored { cluster, node, format, manifest: route.manifest, point_ns: route.point_ns, warnings: route.warnings })
 }
 
 /// Removes the files of a failed restore, and the directories that it has `created`. Errors are ignored, because the
@@ -223,7 +225,7 @@ async fn build(
     Changes { regroup, keeps, source }: Changes<'_>,
     draft: &Path,
     progress: Progress<'_>,
-) -> Result<(ClusterId, NodeId), RestoreError> {
+) -> Result<(ClusterId, NodeId, wire::Format), RestoreError> {
     // The rows need their replica ids before the log is read, and the log may show that the original used more ids.
     let floor = ReplicaId(base.topology.next_replica.0 + if route.log_bytes() > 0 { SKIPPED } else { 0 });
     let regroup = regroup.filter(|regroup| regroup.groups != base.topology.groups);
@@ -280,9 +282,10 @@ async fn build(
     let batch = LogBatch { appends: closed.iter().map(SoleReplica::log).collect() };
     log.append(&batch).and_then(|()| log.write_idle_marker()).map_err(unwritable)?;
     secret_source::write_restored(draft, &backup.secret, &backup.header.token, source).map_err(unwritable)?;
+    let format = meta.active;
     cached_meta::save(draft, &keyring, &CachedMeta { floor, lost: false, meta }).map_err(unwritable)?;
     folder.complete().map_err(unwritable)?;
-    Ok((cluster, node))
+    Ok((cluster, node, format))
 }
 
 /// Moves the restored files from the subdirectory `draft` up into the data directory `data`.

@@ -64,7 +64,7 @@ pub const HINTS: &[(Reason, &str)] = &[
     (WORKFLOW_NOT_FOUND, "Deploy it with `commons workflow deploy FILE`. Names are case-sensitive."),
     (RUN_NOT_FOUND, "Start it with workflow.Start. A finished run expires, by default after 30 days."),
     (RUN_NOT_FINISHED, "Cancel it with workflow.Cancel, and wait until its steps have ended."),
-    (UNSAFE_RETRY, "Check what the step has done. Then deploy code that handles its failure, or set `force`."),
+    (UNSAFE_RETRY, "Check what the run has done. Then deploy code that can continue from there, or set `force`."),
 ];
 
 const NAME_PATTERN: &str = "^([A-Za-z][A-Za-z0-9_]*)?$";

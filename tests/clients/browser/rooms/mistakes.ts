@@ -18,6 +18,3 @@ export default async (t: Test) => {
   // @ts-expect-error A slot is text.
   await t.owner.service("under-test").book({ slot: 9 });
 };
-
-// It must accept a direct call of a handler without `asUser`.
-export const callDirectly = (list: Handlers["ListSlots"]) => list({}, { user: null });

@@ -282,7 +282,7 @@ async fn pushed_pages_call_the_account_that_they_are_restored_or_imported_into()
     let config = Http::new(elsewhere.node.http(), None).get("/apps/site/commons.json").await?.json()?;
     ensure!(config["token"] == "cmn_revoked", "{config}");
     std::fs::write(&path, complete)?;
-    elsewhere.run(&["import", "--account", "shop", "--replace", &export])?;
+    elsewhere.run(&["import", "--account", "shop", "--replace", "--export-is", "newer", &export])?;
     check_at(&elsewhere.node, "site", "shop").await?;
 
     site.restore("--account shop --as longer-name")?;

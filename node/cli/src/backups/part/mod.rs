@@ -22,8 +22,10 @@ use crate::account_data::{self, Lock, installations, sha256};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
+use crate::upgrade;
 use actors::env::{Env, SystemEnv};
 use actors::system::account_data::EraseRequest;
+use actors::system::migration::UpgradeFinding;
 use clap::builder::NonEmptyStringValueParser;
 use client::Client;
 use node_server::accounts::api::Account;
@@ -105,6 +107,9 @@ struct Report {
     /// The same for the ids whose users have signed up since the point.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     records_of_earlier_users: BTreeMap<String, Vec<String>>,
+    /// What the migration of a backup of an earlier release has closed, stopped or changed in the account.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    findings: Vec<UpgradeFinding>,
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
@@ -136,6 +141,8 @@ struct Backup {
     /// The account name under which the rows to restore are stored, which may be that of an installation.
     source: String,
     expired: BTreeMap<String, u64>,
+    /// See [`Report::findings`].
+    findings: Vec<UpgradeFinding>,
     scratch: Scratch,
 }
 
@@ -303,7 +310,10 @@ impl Restorer<'_> {
                 *expired.entry(service).or_default() += rows;
             }
         }
-        let backup = Backup { client, point: Rfc3339(point_ns), cluster, account, source, expired, scratch };
+        let is_migrated = restored.format < Formats::KNOWN.newest;
+        let mut findings = if is_migrated { upgrade::report(&client).await? } else { vec![] };
+        findings.retain(|finding| wire::installation::host(&finding.account) == self.account);
+        let backup = Backup { client, point: Rfc3339(point_ns), cluster, account, source, expired, findings, scratch };
         backup.check_complete().await?;
         Ok(backup)
     }
@@ -347,9 +357,14 @@ impl Backup {
 
     /// Creates the initial report. `what` is a human-readable name for what was restored.
     fn report(&self, account: &str, name: &str, what: &str) -> Report {
-        let (point, expired) = (point(self.point.0), self.expired.clone());
-        let lines = vec![format!("restored {what} to its state at {point}")];
-        Report { account: account.into(), name: name.into(), point, expired, lines, ..Report::default() }
+        let (point, expired, findings) = (point(self.point.0), self.expired.clone(), self.findings.clone());
+        let mut lines = vec![format!("restored {what} to its state at {point}")];
+        if !findings.is_empty() {
+            let heading = "The backup is of an earlier release, so its data was migrated. These lines cover the whole \
+                           account as it was then, and apply to what you have restored of it:";
+            lines.extend([heading.into(), upgrade::describe(&findings)]);
+        }
+        Report { account: account.into(), name: name.into(), point, expired, findings, lines, ..Report::default() }
     }
 }
 

@@ -151,6 +151,6 @@ pub fn describe_stop(entity: &str, why: &str) -> String {
     let (name, id) = name_and_id(entity);
     format!(
         "The run {id:?} of the workflow {name} stops with {NEEDS_REVIEW}, because {why}. Deploy code that fits its \
-         history and retry it, or cancel it."
+         history and retry it, or cancel it. If no code can fit, check what the run has done, and retry it with force."
     )
 }
