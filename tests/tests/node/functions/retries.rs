@@ -133,7 +133,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
 
 #[tokio::test]
 async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visitor() -> Result<()> {
-    let node = super::node().await?;
+    let node = node().await?;
     let http = node.caller();
     let source = "exports.big = (req, res) => res.set('x-padding', 'h'.repeat(4000))
         .json({ who: req.get('apikey'), ticket: crypto.randomUUID(), padding: 'x'.repeat(req.body.bytes) })";
