@@ -85,7 +85,7 @@ impl Builder {
             (Some(pem), _) => Some(pem),
             (None, Some(path)) => {
                 let unread = |why| Error::Unsendable(format!("COMMONS_CA names {path}, which cannot be read: {why}"));
-                Some(wire::text_file::read(&path).map_err(unread)?)
+                Some(charset::read(&path).map_err(unread)?)
             }
             (None, None) => None,
         };

@@ -44,11 +44,11 @@ pub fn commons_at<'a>(folder: &std::path::Path, args: impl IntoIterator<Item = &
 }
 
 /// Like [`commons`], with the given input on stdin.
-pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: &str) -> Result<CommandOutput> {
+pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: impl AsRef<[u8]>) -> Result<CommandOutput> {
     let mut command = command()?;
     let mut child = command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     // A command that needs no input may have exited already.
-    let _ = child.stdin.take().context("the command has no stdin pipe")?.write_all(input.as_bytes());
+    let _ = child.stdin.take().context("the command has no stdin pipe")?.write_all(input.as_ref());
     Ok(child.wait_with_output()?.into())
 }
 

@@ -22,8 +22,6 @@ pub mod parses;
 mod released_text;
 pub mod rpc;
 pub mod slot;
-#[doc(hidden)]
-pub mod text_file;
 pub mod value;
 
 pub use endpoint::{Endpoint, Key, Kind, Page, Request};

@@ -102,7 +102,7 @@ pub fn load(path: &Path) -> Result<Secrets, FileError> {
     if about.len() > BYTES_MAX {
         return Err(FileError::TooMuch(path.into()));
     }
-    let secrets = parse(path, &wire::text_file::read_from(&bytes[..]).map_err(read)?)?;
+    let secrets = parse(path, &charset::read_from(&bytes[..]).map_err(read)?)?;
     let mode = about.permissions().mode() & 0o777;
     let credentials = std::env::var_os("CREDENTIALS_DIRECTORY").map(PathBuf::from);
     if is_shared(path, mode, credentials.as_deref()) {

@@ -8,6 +8,7 @@ use std::process::{Command, Output, Stdio};
 const INSTALL: &str = "install esbuild in its project with `npm install --save-dev esbuild`";
 /// Gives the CommonJS packages in an ES bundle a `require` for Node's modules.
 const REQUIRE: &str = r#"--banner:js=import { createRequire as __commonsRequire } from "node:module"; const require = __commonsRequire();"#;
+const NOT_UTF_8: &str = "must be saved as UTF-8, because esbuild reads no other encoding";
 const ERRORS_SHOWN: usize = 3;
 /// The token for a string that names a module of the engine, whose import needs no bundling.
 const BUILT_IN: &str = "'";
@@ -32,7 +33,7 @@ const OPTIONS: [&str; 12] = [
 /// Returns the JavaScript bundle of `file`, whose content is `code`, or `None` if the script is to be deployed as it is.
 pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
     let extension = file.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-    let syntax = Syntax::of(&String::from_utf8_lossy(code));
+    let syntax = Syntax::of(&charset::decode(code, None));
     // TypeScript may import only types, and a finished bundle may have a `require` that never runs. Both work unbundled.
     let is_needed = extension.ends_with('x') || (syntax.imports && !extension.ends_with("ts"));
     if !is_needed && !syntax.imports && !syntax.requires {
@@ -46,7 +47,12 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
         Ok(ran) if ran.stdout.len() as u64 > CODE_BYTES_MAX => {
             (format!("the bundle is over the limit of {} MiB", CODE_BYTES_MAX >> 20), true)
         }
-        Ok(ran) if ran.status.success() => return Ok(Some(ran.stdout)),
+        Ok(ran) if ran.status.success() => match misread_input(file, &ran.stdout) {
+            Ok(None) => return Ok(Some(ran.stdout)),
+            Ok(Some(input)) => (format!("{} {NOT_UTF_8}", input.display()), true),
+            Err(why) => (why.to_string(), true),
+        },
+        Ok(_) if !is_utf_8(file) => (format!("it {NOT_UTF_8}"), is_needed || syntax.imports),
         Ok(ran) => (errors(&String::from_utf8_lossy(&ran.stderr)), is_needed || syntax.imports),
         Err(why) if why.kind() == std::io::ErrorKind::NotFound => (format!("to bundle it, {INSTALL}"), is_needed),
         Err(why) => (format!("cannot run esbuild: {why}"), is_needed),
@@ -58,10 +64,23 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
     Ok(None)
 }
 
+/// Finds a file of the project in which esbuild has replaced characters, which it does without a warning.
+fn misread_input(file: &Path, bundle: &[u8]) -> std::io::Result<Option<PathBuf>> {
+    if !String::from_utf8_lossy(bundle).contains("\\uFFFD") {
+        return Ok(None);
+    }
+    let is_own = |input: &PathBuf| !input.iter().any(|part| part == "node_modules");
+    Ok(inputs(file)?.into_iter().filter(is_own).find(|input| !is_utf_8(input)))
+}
+
+fn is_utf_8(file: &Path) -> bool {
+    std::fs::read_to_string(file).is_ok()
+}
+
 /// Returns whether a script cannot run without a bundler.
 pub fn has_imports(file: &Path, code: &[u8]) -> bool {
     let has_markup = file.extension().unwrap_or_default().to_string_lossy().ends_with(['x', 'X']);
-    has_markup || Syntax::of(&String::from_utf8_lossy(code)).imports
+    has_markup || Syntax::of(&charset::decode(code, None)).imports
 }
 
 /// Returns the canonical paths of the files that [`bundle`] has read for `file`.
@@ -70,7 +89,7 @@ pub fn inputs(file: &Path) -> std::io::Result<Vec<PathBuf>> {
     let (mut esbuild, folder) = (command(file)?, tempfile::tempdir()?);
     let list = folder.path().join("inputs.json");
     esbuild.arg(format!("--metafile={}", list.display())).arg(format!("--outdir={}", folder.path().display()));
-    let syntax = Syntax::of(&String::from_utf8_lossy(&std::fs::read(file)?));
+    let syntax = Syntax::of(&charset::decode(&std::fs::read(file)?, None));
     let ran = run(&mut esbuild, syntax.imports || syntax.exports)?;
     if !ran.status.success() {
         return Err(std::io::Error::other(errors(&String::from_utf8_lossy(&ran.stderr))));

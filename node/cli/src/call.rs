@@ -46,7 +46,7 @@ async fn prepare(
     format: &mut Option<Format>,
 ) -> Result<Option<PreparedCall>, Failure> {
     let (service, endpoint, author) = find(call, target).await?;
-    let read = || std::io::read_to_string(std::io::stdin().take(REQUEST_BYTES_MAX));
+    let read = || charset::read_from(std::io::stdin().take(REQUEST_BYTES_MAX));
     let usage = |what: String| Failure::Usage(format!("{service} {}: {what}", endpoint.name));
     let mut given = fields::parse(&endpoint.request, author, &call.rest, read).map_err(usage)?;
     if given.wants_help {

@@ -137,8 +137,8 @@ fn generate(program: &str, script: &str, arguments: impl FnOnce(PathBuf) -> [Pat
 /// and `README.md` must not overwrite those of another project.
 fn check_replaceable(folder: &Path) -> Result<(), Failure> {
     let is_empty = std::fs::read_dir(folder).map_or(true, |mut files| files.next().is_none());
-    let package = std::fs::read(folder.join("package.json")).unwrap_or_default();
-    if is_empty || serde_json::from_slice::<serde_json::Value>(&package).is_ok_and(|is| is["name"] == "commons-client")
+    let package = charset::read(folder.join("package.json")).unwrap_or_default();
+    if is_empty || serde_json::from_str::<serde_json::Value>(&package).is_ok_and(|is| is["name"] == "commons-client")
     {
         return Ok(());
     }

@@ -206,5 +206,5 @@ fn read_token(path: &Path) -> Result<String, Failure> {
 }
 
 fn read(flag: &str, path: &Path) -> Result<String, Failure> {
-    wire::text_file::read(path).map_err(|why| Failure::Usage(format!("{flag} {}: {why}", path.display())))
+    charset::read(path).map_err(|why| Failure::Usage(format!("{flag} {}: {why}", path.display())))
 }

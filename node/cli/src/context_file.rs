@@ -32,7 +32,7 @@ impl Config {
     /// Reads the file. A missing file counts as an empty one.
     pub fn load() -> Result<Config, Failure> {
         let Some(path) = path().filter(|path| path.exists()) else { return Ok(Config::default()) };
-        let text = wire::text_file::read(&path).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
+        let text = charset::read(&path).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
         toml::from_str(&text).map_err(|why: toml::de::Error| {
             // The parser's own message quotes the line, which may hold a token.
             let line =

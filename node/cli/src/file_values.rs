@@ -5,6 +5,7 @@
 
 use crate::{output, vcard_photos};
 use node_server::upload::field_value;
+use node_server::upload::vcard::is_vcard;
 use sdk::describe::{Field, field};
 use serde_json::Value;
 use std::fs::File;
@@ -46,10 +47,6 @@ fn read(schema: &Value, file: &str) -> io::Result<Vec<u8>> {
         return Err(io::Error::other(format!("it is larger than {} MiB", REQUEST_BYTES_MAX >> 20)));
     }
     Ok(content)
-}
-
-fn is_vcard(content: &[u8]) -> bool {
-    String::from_utf8_lossy(&content[..content.len().min(64)]).to_ascii_uppercase().contains("BEGIN:VCARD")
 }
 
 #[cfg(test)]

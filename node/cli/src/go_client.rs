@@ -23,7 +23,7 @@ const SOURCES: [(&str, &str); 9] = [
 /// Writes the module to a folder that is empty or holds an earlier copy.
 pub fn write(folder: &Path) -> Result<(), Failure> {
     let is_empty = std::fs::read_dir(folder).map_or(true, |mut files| files.next().is_none());
-    let module = std::fs::read_to_string(folder.join("go.mod")).unwrap_or_default();
+    let module = charset::read(folder.join("go.mod")).unwrap_or_default();
     if !is_empty && (module.lines().next() != MODULE.lines().next() || !folder.join("account/types.go").is_file()) {
         return Err(Failure::Usage(format!("{} holds other files: choose an empty folder", folder.display())));
     }

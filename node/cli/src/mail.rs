@@ -64,7 +64,7 @@ impl MailFlags {
     fn sendgrid(self) -> Result<Mail, String> {
         let from = self.mail_from.filter(|from| from.contains('@')).ok_or("--mail sendgrid needs --mail-from EMAIL")?;
         let file = self.mail_key_file.ok_or("--mail sendgrid needs --mail-key-file FILE")?;
-        let key = wire::text_file::read(&file).map_err(|why| format!("--mail-key-file {}: {why}", file.display()))?;
+        let key = charset::read(&file).map_err(|why| format!("--mail-key-file {}: {why}", file.display()))?;
         let key = key.trim().to_string();
         if key.is_empty() || !key.bytes().all(|sign| sign.is_ascii_graphic()) {
             return Err(format!("--mail-key-file {}: must hold the key and nothing else", file.display()));

@@ -39,7 +39,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
             return on_runtime(rotate::run(secrets, target, window, &node.data));
         }
         Secret::Set(node) => {
-            let text = wire::text_file::read_from(std::io::stdin().take(STDIN_BYTES_MAX))
+            let text = charset::read_from(std::io::stdin().take(STDIN_BYTES_MAX))
                 .map_err(|why| Failure::Usage(format!("cannot read stdin: {why}")))?;
             let current = ClusterSecret::parse(&text).map_err(|why| Failure::Usage(why.to_string()))?;
             let (named, path) = (current.key_id(), node.data.join(FILE));

@@ -161,7 +161,7 @@ fn read_value(setting: &SettingInfo) -> Result<String, Failure> {
     } else {
         // Limit the read, allowing for UTF-16's two bytes per character. A value that is truncated here is still too
         // long, so the node rejects it.
-        wire::text_file::read_from(stdin.lock().take(4 * VALUE_BYTES_MAX as u64))
+        charset::read_from(stdin.lock().take(4 * VALUE_BYTES_MAX as u64))
     };
     read.map_err(|why| Failure::Usage(format!("cannot read the value from stdin: {why}")))
 }

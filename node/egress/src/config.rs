@@ -95,9 +95,8 @@ impl Trust {
 
     /// Adds the certificates of a PEM file and skips invalid ones. Fails if the file has no valid certificate.
     pub(crate) fn add_file(&mut self, path: &str) -> Result<(), String> {
-        let file = std::fs::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
-        let pem = wire::text_file::to_utf8(&file);
-        match self.public.add_parsable_certificates(CertificateDer::pem_slice_iter(&pem).flatten()) {
+        let pem = charset::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
+        match self.public.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten()) {
             (0, _) => Err(format!("{path} holds no certificate")),
             _ => Ok(()),
         }

@@ -77,7 +77,7 @@ async fn an_uploaded_file_arrives_as_text_in_any_encoding() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (http, csv) = (node.caller(), "name,note\r\nBjörn Süß,Café\r\n");
     let windows_1252 = csv.chars().map(|character| character as u8).collect();
-    let utf_16 = csv.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf_16 = format!("\u{feff}{csv}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for file in [csv.as_bytes().to_vec(), windows_1252, utf_16] {
         let head = b"--cut\r\nContent-Disposition: form-data; name=\"content\"; filename=\"a.csv\"\r\n\r\n";
         let form = [head, &file[..], b"\r\n--cut--\r\n"].concat();

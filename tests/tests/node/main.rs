@@ -14,6 +14,7 @@ mod damage;
 mod db_memory;
 mod dev;
 mod durability;
+mod encodings;
 mod end_users;
 mod every_endpoint;
 mod failing_disk;

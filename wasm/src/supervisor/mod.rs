@@ -203,7 +203,7 @@ fn script(code: Vec<u8>) -> Result<String, Failure> {
     if code.len() > SCRIPT_BYTES_MAX {
         return Err(Failure::Invalid(format!("a script may have at most {} MiB", SCRIPT_BYTES_MAX >> 20)));
     }
-    String::from_utf8(code).map_err(|error| Failure::Invalid(format!("the script is not UTF-8: {error}")))
+    Ok(charset::decode(&code, None).into_owned())
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ const SCRIPTS: [&str; 8] = ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx"
 /// the manifest are left for the node to report.
 pub fn bundle(contents: &mut BTreeMap<PathBuf, Vec<u8>>, sources: &BTreeMap<PathBuf, PathBuf>) -> Result<(), String> {
     let text = contents.get(Path::new(MANIFEST)).cloned().unwrap_or_default();
-    let Ok(manifest) = toml::from_slice::<toml::Table>(&wire::text_file::to_utf8(&text)) else { return Ok(()) };
+    let Ok(manifest) = charset::decode(&text, None).parse::<toml::Table>() else { return Ok(()) };
     if let Some(file) = script_outside(&manifest, sources) {
         let source = std::fs::read(&file).map_err(|why| format!("module: {}: {why}", file.display()))?;
         let (name, code) = match crate::bundle::bundle(&file, &source)? {

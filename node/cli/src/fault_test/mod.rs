@@ -143,7 +143,7 @@ fn find_tests(project: &Path) -> Result<Vec<PathBuf>, Failure> {
 
 fn read(file: &Path) -> Result<Script, Failure> {
     let text =
-        |file: &Path| wire::text_file::read(file).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())));
+        |file: &Path| charset::read(file).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())));
     let Some(extension) =
         EXTENSIONS.iter().find(|known| file.extension().is_some_and(|is| is.eq_ignore_ascii_case(known)))
     else {

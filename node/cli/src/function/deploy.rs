@@ -105,6 +105,9 @@ impl Deploy {
             bytes if bytes > CODE_BYTES_MAX => return Err(usage(format!("the limit is {} MiB", CODE_BYTES_MAX >> 20))),
             _ => {}
         }
+        if !charset::is_binary(&code) {
+            code = charset::decode(&code, None).into_owned().into_bytes();
+        }
         let runtime = self.runtime.as_deref().or(by_extension);
         let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
@@ -115,9 +118,7 @@ impl Deploy {
             (code, runtime) = (bundle, "js");
         }
         let (source, upload) = match runtime != "wasm" && code.len() <= INLINE_BYTES_MAX {
-            true => {
-                (Some(String::from_utf8(code).map_err(|why| usage(format!("the script is not UTF-8: {why}")))?), None)
-            }
+            true => (Some(String::from_utf8(code).map_err(|_| usage("this is binary data, not a script".into()))?), None),
             false => (None, Some(code)),
         };
         Ok(Script { runtime: runtime.into(), source, upload })

@@ -46,8 +46,7 @@ fn parse(path: &Path) -> Result<Table, String> {
     if read.map_err(|why| format!("cannot read the configuration file: {why}"))? as u64 > BYTES_MAX {
         return Err("a configuration file holds at most 1 MiB".into());
     }
-    let text = std::str::from_utf8(&bytes).map_err(|_| "a configuration file must be saved as UTF-8")?;
-    let text = text.trim_start_matches('\u{feff}');
+    let text = charset::read_from(&bytes[..]).map_err(|why| why.to_string())?;
     // Do not show the parser's own message. It quotes the line, which may hold a secret if the path names the wrong
     // file.
     text.parse().map_err(|error: toml::de::Error| {

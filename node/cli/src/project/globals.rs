@@ -61,7 +61,7 @@ fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             found.extend(sources(&path));
         } else if [".ts", ".mts", ".cts", ".tsx"].iter().any(|end| name.ends_with(end)) {
-            let text = fs::read_to_string(&path).ok().filter(|text| !text.contains(GENERATED));
+            let text = charset::read(&path).ok().filter(|text| !text.contains(GENERATED));
             found.extend(text.map(|text| (path, text)));
         }
     }

@@ -38,7 +38,7 @@ pub async fn run(client: &Client, asked: Sql, format: Format) -> Result<(), Fail
         (Some(sql), None) => (String::new(), sql),
         (None, _) => return Err(Failure::Usage("give a SELECT statement, or - to read it from standard input".into())),
     };
-    let sql = if sql == "-" { std::io::read_to_string(std::io::stdin()) } else { Ok(sql) };
+    let sql = if sql == "-" { charset::read_from(std::io::stdin()) } else { Ok(sql) };
     let sql = sql.map_err(|why| Failure::Usage(format!("cannot read the statement: {why}")))?;
     let params = asked.params.unwrap_or_default();
     let result = client.call_json("db", "Sql", &json!({ "database": database, "sql": sql, "params": params })).await?;

@@ -55,7 +55,7 @@ fn failure(why: io::Error) -> Error {
 /// Parses `app.toml`. An invalid file gives an empty manifest; the push reports the error when it rehearses the
 /// deployment.
 pub fn manifest(content: &[u8]) -> Manifest {
-    toml::from_slice(&wire::text_file::to_utf8(content)).unwrap_or_default()
+    toml::from_str(&charset::decode(content, None)).unwrap_or_default()
 }
 
 fn manifest_in(files: &Files) -> Manifest {

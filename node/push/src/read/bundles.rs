@@ -21,8 +21,8 @@ pub fn path_of(script: &Path) -> PathBuf {
 }
 
 pub fn index(files: &Files) -> Digests {
-    let text = files.get(Path::new(INDEX)).map(|text| wire::text_file::to_utf8(text));
-    serde_json::from_slice(&text.unwrap_or_default()).unwrap_or_default()
+    let text = files.get(Path::new(INDEX)).map(|text| charset::decode(text, None));
+    serde_json::from_str(&text.unwrap_or_default()).unwrap_or_default()
 }
 
 pub fn is_script(path: &Path) -> bool {

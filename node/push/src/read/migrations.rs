@@ -34,7 +34,7 @@ pub fn list(project: &Path) -> Result<Vec<MigrationFile>> {
 }
 
 fn digest_of(file: &Path) -> Result<String, String> {
-    wire::text_file::read(file).map(|text| digest(text.replace("\r\n", "\n"))).map_err(|why| why.to_string())
+    charset::read(file).map(|text| digest(text.replace("\r\n", "\n"))).map_err(|why| why.to_string())
 }
 
 pub fn load(script: Script, engine: &LocalEngine) -> Result<MigrationCode> {

@@ -18,7 +18,7 @@ impl File {
                 Err(usage("there is no such file. Write one with `commons init` or `commons pull`".into()))
             }
             Ok(found) if found.len() > BYTES_MAX => Err(usage(format!("the limit is {} MiB", BYTES_MAX >> 20))),
-            _ => File::parse(folder, &wire::text_file::read(&path).map_err(|why| usage(why.to_string()))?),
+            _ => File::parse(folder, &charset::read(&path).map_err(|why| usage(why.to_string()))?),
         }
     }
 

@@ -7,7 +7,6 @@ use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
-use wire::text_file;
 
 /// The file's name in the data directory.
 pub const FILE: &str = "token";
@@ -21,7 +20,7 @@ pub fn load_or_create(dir: &Path) -> io::Result<String> {
 /// Returns the token in the token file, if that file exists.
 pub(crate) fn read(dir: &Path) -> io::Result<Option<String>> {
     let path = dir.join(FILE);
-    match text_file::read(&path) {
+    match charset::read(&path) {
         Ok(text) => checked(text.trim(), &path).map(Some),
         Err(missing) if missing.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()))),
@@ -91,7 +90,7 @@ pub(crate) fn remove(dir: &Path) -> io::Result<()> {
 /// Stores the cluster's token in this data directory.
 pub fn adopt(dir: &Path, token: &str) -> io::Result<()> {
     let token = checked(token, &dir.join(FILE))?;
-    match text_file::read(dir.join(FILE)) {
+    match charset::read(dir.join(FILE)) {
         Ok(text) if text.trim() == token => Ok(()),
         _ => write(dir, &token),
     }

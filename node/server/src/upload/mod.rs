@@ -2,11 +2,9 @@
 //!
 //! JSON carries bytes as base64, so a file for a byte field is encoded. A file for any other field is decoded as text.
 
-mod charset;
 #[cfg(test)]
 mod tests;
-
-pub use charset::decode_text;
+pub mod vcard;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::Value;
@@ -20,8 +18,10 @@ const INDIRECTIONS_MAX: usize = 8;
 /// The value is the file's text. It is base64 instead if the field holds bytes, if the field is named or documented as
 /// taking base64, or if the file is binary and so has no text.
 pub fn field_value(schema: &Value, path: &str, file: &[u8]) -> String {
-    let text = if takes_base64(schema, path) { None } else { decode_text(file) };
-    text.unwrap_or_else(|| STANDARD.encode(file))
+    if takes_base64(schema, path) || charset::is_binary(file) {
+        return STANDARD.encode(file);
+    }
+    charset::decode(&vcard::with_whole_characters(file), None).into_owned()
 }
 
 fn takes_base64(root: &Value, path: &str) -> bool {

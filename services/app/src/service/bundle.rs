@@ -146,7 +146,7 @@ fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
 }
 
 fn has_build_script(package: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(&wire::text_file::to_utf8(package)).into_owned();
+    let text = charset::decode(package, None);
     // Malformed JSON is searched as text, so that a damaged package.json does not cause the sources to be published.
     serde_json::from_str::<serde_json::Value>(&text)
         .map_or_else(|_| text.contains("\"build\""), |package| package["scripts"]["build"].is_string())

@@ -17,7 +17,7 @@ pub fn describe(view: &View, _: DescribeRequest) -> Result<DescribeResponse> {
     let (record, version) = Record::load(view, 0)?;
     let mut function = record.shown.env_vars(open_settings(view, &version.settings)?.env);
     if language(&function.runtime) != Some(Language::Wasm) && version.code.bytes <= SOURCE_BYTES_MAX as u64 {
-        function.source = String::from_utf8_lossy(&blob::read_all(view, &CONTENT, &UPLOADS, &version.code)?).into();
+        function.source = charset::decode(&blob::read_all(view, &CONTENT, &UPLOADS, &version.code)?, None).into();
     }
     Ok(DescribeResponse { function })
 }

@@ -1,12 +1,11 @@
 //! Reading a fetched web page: its character set and its `meta` elements.
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::Encoding;
+use charset::Encoding;
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// How many bytes are searched for a declared character set, and how many are used to guess one.
+/// How many bytes are searched for a declared character set.
 const SNIFFED_BYTES: usize = 64 << 10;
 
 /// Decodes a page as a browser does. A byte order mark decides first, then the `Content-Type` header, then a `meta`
@@ -15,33 +14,21 @@ pub fn decode<'a>(body: &'a [u8], content_type: &str) -> Cow<'a, str> {
     let declared = || {
         meta_elements(&body[..body.len().min(SNIFFED_BYTES)]).find_map(|element| match element.get("charset") {
             Some(label) => Encoding::for_label_no_replacement(label.as_bytes()),
-            None if element.get("http-equiv")?.eq_ignore_ascii_case("content-type") => charset(element.get("content")?),
+            None if element.get("http-equiv")?.eq_ignore_ascii_case("content-type") => named_in(element.get("content")?),
             None => None,
         })
     };
     // If the charset declaration was readable as ASCII, the page cannot be UTF-16, so `output_encoding` replaces a
     // declared UTF-16 with UTF-8.
-    let encoding = charset(content_type).or_else(|| declared().map(Encoding::output_encoding));
-    encoding.unwrap_or_else(|| guess(body)).decode(body).0
+    let encoding = named_in(content_type).or_else(|| declared().map(Encoding::output_encoding));
+    charset::decode(body, encoding)
 }
 
 /// Returns the character set that a media type names, as in `text/html; charset=Shift_JIS`.
-fn charset(media_type: &str) -> Option<&'static Encoding> {
+fn named_in(media_type: &str) -> Option<&'static Encoding> {
     let media_type = media_type.to_ascii_lowercase();
     let label = media_type.split_once("charset")?.1.split(';').next()?.trim_matches(['=', ' ', '"', '\'']);
     Encoding::for_label_no_replacement(label.as_bytes())
-}
-
-fn guess(body: &[u8]) -> &'static Encoding {
-    // The body may have been truncated in the middle of a character, and then still counts as UTF-8.
-    if str::from_utf8(body).err().is_none_or(|error| error.error_len().is_none()) {
-        return encoding_rs::UTF_8;
-    }
-    // A page can start with any amount of ASCII, which says nothing about its character set.
-    let rest = &body[Encoding::ascii_valid_up_to(body).saturating_sub(16)..];
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(&rest[..rest.len().min(SNIFFED_BYTES)], false);
-    detector.guess(None, Utf8Detection::Allow)
 }
 
 /// Returns the attributes of each `meta` element. Markup inside scripts, styles, comments and templates does not count.

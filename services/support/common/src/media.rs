@@ -34,8 +34,7 @@ pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
     by_claim.or(by_name).map_or("text/plain", |(_, known)| known)
 }
 
-/// Returns whether `head` is UTF-8 without unusual control characters. Its last character may be cut off.
+/// Returns whether `head` has no unusual control characters. Those are the same in UTF-8 and the legacy encodings.
 fn is_text(head: &[u8]) -> bool {
-    let is_utf8 = std::str::from_utf8(head).err().is_none_or(|error| error.error_len().is_none());
-    is_utf8 && head.iter().all(|byte| *byte >= b' ' || b"\t\n\x0c\r\x1b".contains(byte))
+    charset::decode(head, Some(charset::UTF_8)).chars().all(|c| c >= ' ' || "\t\n\x0c\r\x1b".contains(c))
 }

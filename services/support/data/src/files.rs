@@ -1,9 +1,8 @@
 //! The input files of an importer, and CSV and JSON readers that accept the common encodings and dialects.
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use charset::Reader;
 use serde::de::DeserializeOwned;
-use std::borrow::Cow;
-use std::io::{BufRead, BufReader, Cursor, Read};
+use std::io::{BufRead, Cursor, Read};
 
 /// Reads one file, given its path and content.
 pub type Visit<'a> = &'a mut dyn FnMut(&str, &mut dyn Read) -> Result<(), String>;
@@ -30,29 +29,15 @@ pub fn has_extension(path: &str, extensions: &[&str]) -> bool {
     path.rsplit_once('.').is_some_and(|(_, last)| extensions.iter().any(|one| one.eq_ignore_ascii_case(last)))
 }
 
-/// Parses a JSON file in UTF-8 or UTF-16.
+/// Parses a JSON file.
 pub fn json<T: DeserializeOwned>(file: &mut dyn Read) -> Result<T, String> {
-    serde_json::from_reader(without_bom(file)?).map_err(|why| why.to_string())
+    serde_json::from_reader(Reader::new(file, None)).map_err(|why| why.to_string())
 }
 
-/// Removes a byte order mark, and converts UTF-16 to UTF-8.
-fn without_bom(file: &mut dyn Read) -> Result<Box<dyn BufRead + '_>, String> {
-    let mut start = vec![];
-    file.take(3).read_to_end(&mut start).map_err(|why| why.to_string())?;
-    match Encoding::for_bom(&start) {
-        Some((encoding, _)) if encoding == UTF_8 => Ok(Box::new(BufReader::new(file))),
-        Some((encoding, _)) => {
-            file.read_to_end(&mut start).map_err(|why| why.to_string())?;
-            Ok(Box::new(Cursor::new(encoding.decode(&start).0.into_owned())))
-        }
-        None => Ok(Box::new(BufReader::new(Cursor::new(start).chain(file)))),
-    }
-}
-
-/// The rows of a CSV file. It may be separated by commas, semicolons or tabs, and be in UTF-8, UTF-16 or Windows-1252.
+/// The rows of a CSV file. It may be separated by commas, semicolons or tabs.
 pub struct Rows<'a> {
     reader: csv::Reader<Box<dyn Read + 'a>>,
-    row: csv::ByteRecord,
+    row: csv::StringRecord,
     /// The lines before the first row.
     skipped: u64,
     is_crlf: bool,
@@ -61,7 +46,7 @@ pub struct Rows<'a> {
 impl<'a> Rows<'a> {
     /// Opens a file. Call [`Rows::advance`] to read its first row.
     pub fn new(file: &'a mut dyn Read) -> Result<Rows<'a>, String> {
-        let (mut file, mut first, mut skipped) = (without_bom(file)?, vec![], 0);
+        let (mut file, mut first, mut skipped) = (Reader::new(file, None), vec![], 0);
         // Spreadsheets may write a line such as `sep=;` first.
         while file.by_ref().take(1 << 20).read_until(b'\n', &mut first).map_err(|why| why.to_string())? > 0
             && (first.trim_ascii().is_empty() || first.starts_with(b"sep="))
@@ -75,12 +60,12 @@ impl<'a> Rows<'a> {
         let content: Box<dyn Read> = Box::new(Cursor::new(first).chain(file));
         let reader =
             csv::ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(content);
-        Ok(Rows { reader, row: csv::ByteRecord::new(), skipped, is_crlf })
+        Ok(Rows { reader, row: csv::StringRecord::new(), skipped, is_crlf })
     }
 
     /// Moves to the next row that is not blank, and returns whether there is one.
     pub fn advance(&mut self) -> Result<bool, String> {
-        while self.reader.read_byte_record(&mut self.row).map_err(|why| why.to_string())? {
+        while self.reader.read_record(&mut self.row).map_err(|why| why.to_string())? {
             if self.row.iter().any(|cell| !cell.trim_ascii().is_empty()) {
                 return Ok(true);
             }
@@ -96,16 +81,12 @@ impl<'a> Rows<'a> {
     }
 
     /// Returns the trimmed text of a cell, which is empty if there is no such column.
-    pub fn cell(&self, column: Option<usize>) -> Cow<'_, str> {
-        let bytes = column.and_then(|column| self.row.get(column)).unwrap_or_default();
-        match str::from_utf8(bytes) {
-            Ok(text) => text.trim().into(),
-            Err(_) => WINDOWS_1252.decode(bytes).0.trim().to_string().into(),
-        }
+    pub fn cell(&self, column: Option<usize>) -> &str {
+        column.and_then(|column| self.row.get(column)).unwrap_or_default().trim()
     }
 
-    /// Returns the bytes of the current row's cells.
-    pub(crate) fn cells(&self) -> impl Iterator<Item = &[u8]> {
+    /// Returns the current row's cells.
+    pub(crate) fn cells(&self) -> impl Iterator<Item = &str> {
         self.row.iter()
     }
 

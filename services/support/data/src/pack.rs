@@ -54,7 +54,7 @@ impl Pack {
     /// Refuses a row that has more cells than the header's `columns`. A row with a line break is reported in the
     /// summary, because it may come from a stray quotation mark that has joined several rows into one.
     pub fn check_row(&mut self, rows: &Rows, columns: usize) -> Result<(), String> {
-        if rows.cells().any(|cell| cell.contains(&b'\n')) {
+        if rows.cells().any(|cell| cell.contains('\n')) {
             self.note("rows with a line break inside quotes", rows.line());
         }
         if rows.cells().skip(columns).any(|cell| !cell.trim_ascii().is_empty()) {

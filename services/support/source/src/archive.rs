@@ -113,8 +113,7 @@ pub fn without_top_folder(files: Files) -> Files {
 /// Removes and parses the TOML file `name`, if it exists.
 pub fn take_manifest<T: DeserializeOwned>(files: &mut Files, name: &str) -> Result<Option<T>> {
     let Some(content) = files.remove(name) else { return Ok(None) };
-    let text = String::from_utf8_lossy(&content);
-    let parsed = toml::from_str(text.trim_start_matches('\u{feff}'));
+    let parsed = toml::from_str(&charset::decode(&content, None));
     parsed.map(Some).map_err(|why| BAD_ARCHIVE.because(format!("{name}: {:.500}", why.message())))
 }
 

@@ -10,9 +10,7 @@ use toml::de::DeTable;
 
 /// Returns `None` if the entry is written in a way that cannot be edited.
 pub fn set(text: &str, name: &str, keys: &Object) -> Option<String> {
-    let (mark, text) = text.strip_prefix('\u{feff}').map_or(("", text), |rest| ("\u{feff}", rest));
-    let edited = keys.iter().try_fold(text.to_string(), |text, (key, value)| set_one(&text, name, key, value))?;
-    Some(format!("{mark}{edited}"))
+    keys.iter().try_fold(text.to_string(), |text, (key, value)| set_one(&text, name, key, value))
 }
 
 /// TOML has several ways to write a table, so this tries the edit for each, and takes one that has the right meaning.

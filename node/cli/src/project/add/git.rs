@@ -39,7 +39,7 @@ pub struct Fetched {
 
 impl Fetched {
     fn text(&self, args: &[&str]) -> Result<String> {
-        Ok(String::from_utf8_lossy(&git(self.repository.path(), args)?).trim().into())
+        Ok(charset::decode(&git(self.repository.path(), args)?, None).trim().into())
     }
 
     /// Fetches the history, and lists the commits after `earlier` that changed the package's file, oldest first.

@@ -82,8 +82,10 @@ pub fn run(asked: &Add) -> Result<()> {
     let entry =
         Installation { source: source.into(), commit: commit.into(), grants: grants.into(), ..Installation::default() };
     let path = project.join(file::NAME).canonicalize().map_err(failed)?;
-    let text = std::fs::read_to_string(&path).or_else(|_| wire::text_file::read(&path)).map_err(failed)?;
-    let text = edit::set(&text, name, &entry.to_object()).ok_or_else(|| not_a_section(&host, name))?;
+    let saved = std::fs::read(&path).map_err(failed)?;
+    let edited = edit::set(&charset::decode(&saved, None), name, &entry.to_object());
+    let mark = charset::Encoding::for_bom(&saved).map_or("", |_| "\u{feff}");
+    let text = format!("{mark}{}", edited.ok_or_else(|| not_a_section(&host, name))?);
     std::fs::write(staged.join(ADDED), format!("{:#}\n", json!(digests(&files)))).map_err(failed)?;
     replace(&staged, &target, &path, &text).map_err(failed)?;
     output::line(&output::one_line(&format!("{verb} {}", target.display())));
@@ -179,7 +181,7 @@ fn digests(files: &Files) -> BTreeMap<String, String> {
 fn check_unedited(copy: &Path, new: &Files) -> Result<()> {
     let refuse = |why: String| Failure::Usage(format!("{why}. Nothing was changed. Pass --force to replace the copy"));
     let added: BTreeMap<String, String> =
-        serde_json::from_str(&wire::text_file::read(copy.join(ADDED)).unwrap_or_default()).unwrap_or_default();
+        serde_json::from_str(&charset::read(copy.join(ADDED)).unwrap_or_default()).unwrap_or_default();
     let (now, new) = (digests(&tree::read(copy).map_err(|why| refuse(why.detail()))?), digests(new));
     let is_edited = |path: &&String| now.get(*path) != added.get(*path) && now.get(*path) != new.get(*path);
     // Files such as `.env` and `.git` are never copied in, so they are the user's.

@@ -14,7 +14,7 @@ type Declaration = (String, String);
 /// Describes the first declaration that came and went between the `installed` commit and the new one.
 pub fn find(new: &Fetched, installed: &str) -> Result<Option<String>> {
     let changes = new.changes_since(installed)?;
-    let parse = |commit: &str| new.file_at(commit)?.trim_start_matches('\u{feff}').parse::<Table>().ok();
+    let parse = |commit: &str| new.file_at(commit)?.parse::<Table>().ok();
     let (Some(first), Some(last)) = (parse(installed), parse(&new.commit)) else { return Ok(None) };
     let (installed_tables, known) = (tables(&first), &declarations(&first) | &declarations(&last));
     // A table that the installed version lacks has no records.

@@ -3,7 +3,7 @@
 use super::model::{Column, Reading};
 use crate::records::file::fields::Kind;
 use crate::records::file::{FileArgs, Notation, dates};
-use encoding_rs::Encoding;
+use charset::Encoding;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};

@@ -86,7 +86,7 @@ impl Project {
 }
 
 fn current_text() -> Result<Option<String>, Failure> {
-    match wire::text_file::read(NAME) {
+    match charset::read(NAME) {
         Err(why) if why.kind() == io::ErrorKind::NotFound => Ok(None),
         text => text.map(Some).map_err(|why| Failure::Usage(format!("{NAME}: {why}"))),
     }

@@ -60,7 +60,7 @@ pub fn recipe(path: &Path) -> Option<String> {
         _ if is_binary && name.ends_with(".bson") => MONGODB,
         _ if is_binary && (is_metadata(&name) || (name.starts_with("output-") && !name.contains('.'))) => FIRESTORE,
         _ if entries.any(|entry| is_metadata(&entry.file_name().to_string_lossy())) => FIRESTORE,
-        _ => return script_recipe(&encoding_rs::UTF_8.decode(&head).0.to_lowercase(), path),
+        _ => return script_recipe(&charset::decode(&head, None).to_lowercase(), path),
     };
     Some(recipe.into())
 }

@@ -19,13 +19,14 @@ mod values;
 pub use parsed::{Item, Parsed, Record, Warnings};
 pub use values::Notation;
 
+use charset::{Encoding, UTF_8};
 use clap::{Args, ValueEnum};
-use encoding_rs::Encoding;
 use fields::{Field, Fields};
 use indicatif::ProgressBar;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 use sheet::Sheet;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use text::Text;
@@ -61,7 +62,7 @@ pub struct FileArgs {
     /// Put a column into a field of another name; COLUMN= leaves it out; may be repeated
     #[arg(long, value_name = "COLUMN=FIELD", value_parser = renaming)]
     pub map: Vec<(String, String)>,
-    /// The character set, such as windows-1252 [default: UTF-8 or UTF-16]
+    /// The character set, such as windows-1252 [default: guessed from the content]
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     pub encoding: Option<&'static Encoding>,
     /// The decimal mark of ambiguous numbers such as 1,234 [default: inferred from the file]
@@ -116,6 +117,8 @@ pub struct Source {
     notation: Notation,
     /// The columns, if the file is CSV.
     sheet: Option<Sheet>,
+    /// The encoding in which the file was last read to its end.
+    encoding: Cell<&'static Encoding>,
     bar: ProgressBar,
 }
 
@@ -147,12 +150,16 @@ impl Source {
             notation.is_order_inferred = notation.order.is_some();
         }
         args.format = Some(format);
-        Ok(Source { args, fields, notation, sheet, bar })
+        Ok(Source { args, fields, notation, sheet, encoding: Cell::new(UTF_8), bar })
     }
 
     /// Describes how the file is interpreted, so that the user can notice a wrong guess.
     pub fn remarks(&self) -> Vec<String> {
-        self.sheet.as_ref().map(Sheet::remarks).unwrap_or_default()
+        let mut remarks = self.sheet.as_ref().map(Sheet::remarks).unwrap_or_default();
+        if self.encoding.get() != UTF_8 {
+            remarks.push(format!("the file is read as {}", self.encoding.get().name()));
+        }
+        remarks
     }
 
     /// Fails if `--map` names a column that was not found while the file was read.
@@ -163,16 +170,22 @@ impl Source {
     }
 
     /// Calls `visit` with the line of each row, and with its record or the reason why it has none.
-    pub fn each(&self, mut visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
+    pub fn each(&self, visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
         self.bar.set_position(0);
         let mut text = Text::open(&self.args.file, self.args.encoding, self.bar.clone())?;
-        if let Some(sheet) = &self.sheet {
-            return sheet.records(&mut text, &self.notation, visit);
+        match &self.sheet {
+            Some(sheet) => sheet.records(&mut text, &self.notation, visit)?,
+            None => self.each_object(&mut text, visit)?,
         }
+        self.encoding.set(text.encoding());
+        Ok(())
+    }
+
+    fn each_object(&self, text: &mut Text, mut visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
         let is_lines = self.args.format == Some(FileFormat::Jsonl);
         let may_be_wrapper = !is_lines && text.skip_space()? == Some(b'{');
         let (mut rows, mut recipe) = (0u64, None);
-        json::items(&mut text, is_lines, |line, item| {
+        json::items(text, is_lines, |line, item| {
             rows += 1;
             let only = item.as_ref().ok().filter(|_| may_be_wrapper && rows == 1);
             recipe = only.and_then(|object| dumps::object_recipe(&object.fields, &self.fields));

@@ -42,12 +42,13 @@ fn different_formats_encodings_and_locales_give_the_same_records() {
     ]);
     let clean = "id,full_name,zip,price,active,born\n1,\"Zoë, \"\"Z\"\"\",01234,1234.5,true,2024-03-14\n\
         2,'=1+1,90210,3,false,2023-02-01\n";
-    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 = |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
     let german = "sep=;\r\nKunden 2024;;;;;;\r\n;;;;;;\r\nID ;Full Name;ZIP;Price;Active;Born;\r\n\
         1;\"Zoë, \"\"Z\"\"\";01234;1.234,50;TRUE;14.03.2024;\r\n  \r\n2;=1+1; 90210 ;3,0;0;01.02.2023;\r\n;;;;;;";
     let american = "id\tFULLNAME\tzip\tprice\tactive\tborn\r1\t \"Zoë, \"\"Z\"\"\"\t01234\t1,234.5\tyes\t3/14/2024\r\
         2\t=1+1\t90210\t3E+00\tno\t2/1/2023";
-    for file in [clean.into(), format!("\u{feff}{clean}").into_bytes(), utf16(clean), german.into(), utf16(american)] {
+    let (marked, windows_1252) = (format!("\u{feff}{clean}"), german.chars().map(|c| c as u8).collect());
+    for file in [clean.into(), marked.into_bytes(), utf16(clean), german.into(), windows_1252, utf16(american)] {
         assert_eq!(csv(&file), Ok(expected.clone()), "{}", String::from_utf8_lossy(&file));
     }
     let rows = [
@@ -95,7 +96,8 @@ fn a_broken_file_is_refused_as_a_whole() {
         ("a.csv", &b"id,zip\na,1\nb,\"2\nc,3\n"[..], "line 3: a quote is never closed"),
         ("a.csv", b"id,zip\na,\"1\nb,\"2\"\n", "line 2: a quote is never closed"),
         ("a.csv", endless.as_bytes(), "line 2: a quote is never closed"),
-        ("a.csv", b"id,zip\na,1\nb,M\xfcller\n", "line 3 is not UTF-8"),
+        ("a.csv", b"\xef\xbb\xbfid,zip\na,1\nb,M\xfcller\n", "line 3: the text is not valid UTF-8"),
+        ("a.csv", b"i\0d\0\n\0a\0", "this is binary data, or UTF-16 without a byte order mark"),
         ("a.csv", b"id,Zip,zip\n", "line 1: two columns map to the field \"zip\""),
         ("a.csv", b"id,zip,colour\n", "line 1: there is no field \"colour\""),
         ("a.csv", b" \n", "the file is empty"),

@@ -16,7 +16,6 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObj
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{ServerConfig, crypto::ring};
-use wire::text_file;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 const CHECK_EVERY: Duration = Duration::from_hours(1);
@@ -76,7 +75,7 @@ impl Loaded {
 }
 
 /// The contents of both files, or the reason why they cannot be read.
-type Contents = Result<[Vec<u8>; 2], String>;
+type Contents = Result<[String; 2], String>;
 
 impl Tls {
     /// Loads the files, and keeps reloading them until the result is dropped. An error names the flag and the file.
@@ -141,13 +140,13 @@ async fn reload(files: Files, domains: Arc<Domains>, mut seen: Contents, latest:
 
 impl Files {
     fn read(&self) -> Contents {
-        let read = |flag, path: &Path| std::fs::read(path).map_err(|why| format!("{flag} {}: {why}", path.display()));
+        let read = |flag, path: &Path| charset::read(path).map_err(|why| format!("{flag} {}: {why}", path.display()));
         Ok([read("--tls-cert", &self.cert)?, read("--tls-key", &self.key)?])
     }
 
     fn parse(&self, contents: &Contents, domains: &Arc<Domains>) -> Result<Loaded, String> {
         let [chain, key] = contents.as_ref().map_err(String::clone)?;
-        let (chain, key) = (&text_file::to_utf8(chain), &text_file::to_utf8(key));
+        let (chain, key) = (chain.as_bytes(), key.as_bytes());
         let (cert_file, key_file) = (self.cert.display(), self.key.display());
         let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().unwrap_or_default();
         if chain.is_empty() {

@@ -6,8 +6,7 @@
 
 use crate::service::fields::{ENTRIES_READ_MAX, join_filled, unescape};
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::Encoding;
+use charset::Encoding;
 use quoted_printable::ParseMode;
 use std::iter::Peekable;
 use vparser::{ContentLine, Parser};
@@ -130,15 +129,7 @@ fn from_quoted_printable(text: &str) -> Vec<u8> {
 /// Decodes bytes in the stated character set. If none is stated, or it is unknown, it is detected.
 fn to_text(bytes: &[u8], charset: Option<&str>) -> String {
     let stated = charset.and_then(|label| Encoding::for_label_no_replacement(label.as_bytes()));
-    let encoding = stated.unwrap_or_else(|| {
-        if str::from_utf8(bytes).is_ok() {
-            return encoding_rs::UTF_8;
-        }
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(bytes, true);
-        detector.guess(None, Utf8Detection::Deny)
-    });
-    encoding.decode(bytes).0.replace("\r\n", "\n").replace('\r', "\n")
+    charset::decode(bytes, stated).replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Returns a decoded value without its escapes.

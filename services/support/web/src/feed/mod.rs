@@ -1,10 +1,10 @@
 //! Reads RSS, Atom and JSON Feed documents.
 //!
-//! A document is decoded to UTF-8 (`charset`), rewritten as well-formed RSS or Atom (`normalize`, `json`), parsed by
+//! A document is decoded to UTF-8, rewritten as well-formed RSS or Atom (`normalize`, `json`), parsed by
 //! `feed-rs`, and then sanitised. This takes milliseconds or more, so call it in `Cx::compute`.
 
-mod charset;
 mod date;
+mod declaration;
 mod json;
 mod normalize;
 #[cfg(test)]
@@ -73,7 +73,7 @@ pub struct Enclosure {
 pub fn parse(response: &Fetched, items_max: usize) -> Result<Document, String> {
     let url = Url::parse(&response.url).map_err(|why| format!("the feed's URL is invalid: {why}"))?;
     let base = response.header("content-location").and_then(|location| resolve(&url, location)).unwrap_or(url);
-    let text = charset::decode(&response.body, response.header("content-type").unwrap_or_default());
+    let text = charset::decode(&response.body, declaration::encoding(&response.body));
     let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
     let source = if text.starts_with('{') { json::to_atom(text, &base)? } else { normalize::normalize(text, &base)? };
     // The default generator invents a random id for an item that has none.
