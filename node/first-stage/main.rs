@@ -2,9 +2,9 @@
 //! engine. It compiles in half the time, so `cargo xtask dev` runs it while the first build of the whole binary goes on.
 
 use futures::future::BoxFuture;
+use guest::engine::{Engine, Failure, Host, Invocation, Program, Report, SharedEngine};
 use node_cli::Linked;
 use sdk::Service;
-use service_support_guest::engine::{Engine, Failure, Host, Invocation, Program, Report, SharedEngine};
 use service_support_sql::{Session, SqlEngine};
 use std::process::ExitCode;
 use std::sync::Arc;

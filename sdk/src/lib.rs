@@ -20,6 +20,7 @@ mod index;
 mod job;
 mod listing;
 #[doc(hidden)]
+pub mod memory;
 pub mod migration;
 pub mod names;
 mod node_context;

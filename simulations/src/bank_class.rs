@@ -2,12 +2,12 @@
 //! in its state any violated guarantee that it observes.
 
 use crate::run::RunState;
+use guest::engine::Failure;
+use guest::http::HttpResponse;
 use sdk::Json;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use service_actor::{Message, Outcome, Outgoing, Problem, ServiceCall, Timer, Turn};
-use service_support_guest::engine::Failure;
-use service_support_guest::http::HttpResponse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -3,10 +3,10 @@
 
 use crate::run::RunState;
 use crate::trip;
+use guest::code::digest;
+use guest::engine::{Failure, Host, HostCall, STEP_MISSED};
+use guest::http::{HttpRequest, HttpResponse};
 use serde_json::{Value, json};
-use service_support_guest::code::digest;
-use service_support_guest::engine::{Failure, Host, HostCall, STEP_MISSED};
-use service_support_guest::http::{HttpRequest, HttpResponse};
 use std::time::Duration;
 
 pub const NAME: &str = "checkout";

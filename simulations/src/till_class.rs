@@ -1,10 +1,10 @@
 //! The actor class of a till, which collects money. When it closes, it pays that into a wallet and clears itself.
 
 use crate::run::RunState;
+use guest::http::HttpResponse;
 use sdk::Json;
 use serde_json::{Value, json};
 use service_actor::{Outcome, ServiceCall, Timer, Turn};
-use service_support_guest::http::HttpResponse;
 use std::time::Duration;
 
 /// The name of the class, which is also its source.

@@ -14,7 +14,7 @@ mod child;
 mod protocol;
 mod supervisor;
 
-use service_support_guest::engine::SharedEngine;
+use guest::engine::SharedEngine;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

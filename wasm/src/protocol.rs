@@ -1,10 +1,10 @@
 //! The messages between the node and its worker. Each is sent as a little-endian `u32` length and a binary value.
 //! The body of a reply can exceed the codec's limit, so it follows that value with a length of its own.
 
+use guest::engine::lockstep::{Pause, Resume, Start};
+use guest::engine::{Delivery, HostCall, Invocation, Replay, Report, StreamCall, StreamReply};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use service_support_guest::engine::lockstep::{Pause, Resume, Start};
-use service_support_guest::engine::{Delivery, HostCall, Invocation, Replay, Report, StreamCall, StreamReply};
 use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;

@@ -138,8 +138,7 @@ fn generate(program: &str, script: &str, arguments: impl FnOnce(PathBuf) -> [Pat
 fn check_replaceable(folder: &Path) -> Result<(), Failure> {
     let is_empty = std::fs::read_dir(folder).map_or(true, |mut files| files.next().is_none());
     let package = charset::read(folder.join("package.json")).unwrap_or_default();
-    if is_empty || serde_json::from_str::<serde_json::Value>(&package).is_ok_and(|is| is["name"] == "commons-client")
-    {
+    if is_empty || serde_json::from_str::<serde_json::Value>(&package).is_ok_and(|is| is["name"] == "commons-client") {
         return Ok(());
     }
     Err(Failure::Usage(format!("{} holds other files: choose an empty folder", folder.display())))

@@ -3,9 +3,9 @@
 //! They are process-wide, because clap calls value parsers and completers as plain functions without a context.
 
 use crate::Mail;
+use guest::engine::SharedEngine;
 use sdk::Service;
 use service_support_data::DataSet;
-use service_support_guest::engine::SharedEngine;
 use service_support_sql::{SqlEngine, file};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;

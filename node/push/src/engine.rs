@@ -7,12 +7,12 @@ use crate::tools::Tools;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::future::ready;
+use guest::engine::SharedEngine;
+use guest::engine::{self, Host, HostCall, HostReply, Invocation, Limits, Program};
+use guest::http::HttpRequest;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use service_support_guest::engine::SharedEngine;
-use service_support_guest::engine::{self, Host, HostCall, HostReply, Invocation, Limits, Program};
-use service_support_guest::http::HttpRequest;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -93,7 +93,7 @@ impl LocalEngine {
         converter: &Converter,
         body: String,
     ) -> Result<T, engine::Failure> {
-        let digest = service_support_guest::code::digest(converter.source.as_bytes());
+        let digest = guest::code::digest(converter.source.as_bytes());
         let program = Program { account: "local".into(), language: converter.language, digest };
         let invocation = Invocation {
             request: Some(HttpRequest::post_json("http://localhost/".into(), body)),

@@ -6,8 +6,8 @@ use crate::model::archive::{self, Files};
 use crate::model::file::File;
 use crate::model::project::Script;
 use crate::tools::{Imports, Toolchain, Tools};
+use guest::engine::SharedEngine;
 use sdk::Service;
-use service_support_guest::engine::SharedEngine;
 use std::path::Path;
 use std::sync::LazyLock;
 

@@ -5,11 +5,11 @@ use crate::error::Result;
 use crate::model::kind::{Keys, Kind};
 use crate::model::project::Script;
 use crate::model::spec::Spec;
+use guest::engine::SharedEngine;
 use node_server::ingress::Catalogue;
 use sdk::Service;
 use sdk::describe::{Field, field};
 use serde_json::Value;
-use service_support_guest::engine::SharedEngine;
 use std::path::Path;
 use std::sync::OnceLock;
 

@@ -1,7 +1,7 @@
 //! Call deadlines: the default, the maximum, and the grace period after which the ingress answers by itself.
 
 use actors::call_id::{CallId, Origin};
-use service_support_guest::settings::TIME_MAX;
+use guest::settings::TIME_MAX;
 use std::time::Duration;
 use wire::Endpoint;
 use wire::endpoint::property::Property;

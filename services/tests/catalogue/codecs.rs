@@ -3,9 +3,9 @@
 
 use super::schema::{sample, zero};
 use super::{catalogue, endpoints};
+use guest::gateway::Context;
 use sdk::{Endpoint, Result};
 use serde_json::{Value, json};
-use service_support_guest::gateway::Context;
 use wire::coerce::{Coercer, Origin};
 
 type Encode = fn(Value) -> Result<Vec<u8>>;

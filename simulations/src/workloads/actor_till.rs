@@ -6,9 +6,9 @@ use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use crate::till_class::CLASS;
 use futures::future::try_join;
+use guest::gateway::Context;
 use sdk::Json;
 use service_actor::{BUSY, CallRequest, DeployRequest, InspectRequest, NOT_FOUND, SendRequest};
-use service_support_guest::gateway::Context;
 use services::wallet;
 
 const KEY: &str = "front";

@@ -4,10 +4,10 @@
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
+use guest::rates::LIMIT_REACHED;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::{Json, JsonObject, Request, Service};
 use serde_json::json;
-use service_support_guest::rates::LIMIT_REACHED;
 use services::db::*;
 use std::fmt::Debug;
 

@@ -6,8 +6,8 @@ use super::{must_succeed, violation};
 use crate::guests::{COUNT, PAY};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join3};
+use guest::gateway::Context;
 use sdk::{Json, JsonObject};
-use service_support_guest::gateway::Context;
 use services::function::{CallRequest, DeleteRequest, DeployRequest, FAILED};
 use services::{cache, event, wallet};
 

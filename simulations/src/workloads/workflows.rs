@@ -5,7 +5,7 @@ use super::{must_succeed, violation};
 use crate::checkout::{NAME, PRICE, carrier};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
-use service_support_guest::gateway::Context;
+use guest::gateway::Context;
 use services::wallet;
 use services::workflow::{self, CancelRequest, DeployRequest, RetryRequest, SignalRequest, StartRequest};
 use services::workflow::{StatusRequest, StatusResponse};

@@ -3,8 +3,8 @@
 
 use super::call::{self, Call};
 use super::wasi::{self, Core, Exit};
-use service_support_guest::engine::{Failure, Invocation};
-use service_support_guest::http::HttpResponse;
+use guest::engine::{Failure, Invocation};
+use guest::http::HttpResponse;
 use wasmtime::{ExternType, InstancePre, Module, Result};
 
 pub struct Command(InstancePre<Core<()>>);

@@ -4,10 +4,10 @@
 use super::call::{self, CANCEL_CHECKED_EVERY, Call, Log, check_size, too_long};
 use super::link::Link;
 use bytes::Bytes;
+use guest::engine::{CONCURRENT_CALLS_MAX, Failure, HostCall, Invocation, Limits};
+use guest::http::{Header, HttpRequest, HttpResponse};
 use http_body_util::{BodyExt, Full};
 use hyper::HeaderMap;
-use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, HostCall, Invocation, Limits};
-use service_support_guest::http::{Header, HttpRequest, HttpResponse};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};

@@ -5,7 +5,7 @@ use super::tape::{Clock, Tape};
 use super::unread::Unread;
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
-use service_support_guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
+use guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;

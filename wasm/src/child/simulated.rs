@@ -1,9 +1,9 @@
-//! The clock and the randomness of a script that runs in [lockstep](service_support_guest::engine::lockstep).
+//! The clock and the randomness of a script that runs in [lockstep](guest::engine::lockstep).
 
 use crate::lock;
+use guest::engine::lockstep::Start;
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
-use service_support_guest::engine::lockstep::Start;
 use std::sync::Mutex;
 use std::time::Duration;
 

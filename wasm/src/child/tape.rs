@@ -5,9 +5,9 @@
 //! that cause, and not from its position. A replay that takes another path therefore finds no recording for its new
 //! turns, and gets the real time and new random values in them.
 
+use guest::engine::Replay;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
-use service_support_guest::engine::Replay;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use wire::Bytes;

@@ -1,6 +1,6 @@
 //! Counts the large replies that the worker holds for a guest, so that they can be charged to its memory.
 
-use service_support_guest::http::BODY_BYTES_MAX;
+use guest::http::BODY_BYTES_MAX;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

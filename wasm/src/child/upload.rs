@@ -2,8 +2,8 @@
 
 use super::call::{CANCEL_CHECKED_EVERY, Call};
 use crate::protocol::Request;
-use service_support_guest::engine::{Failure, StreamCall, VISITOR_STREAM};
-use service_support_guest::http::{Header, HttpResponse};
+use guest::engine::{Failure, StreamCall, VISITOR_STREAM};
+use guest::http::{Header, HttpResponse};
 use std::sync::mpsc;
 use wasmtime::{Error, Result, bail};
 use wire::error::reasons::TOO_LARGE;

@@ -2,9 +2,9 @@
 
 use super::process::Admitted;
 use futures::FutureExt;
-use service_support_guest::engine::memory::{GuestMemory, Reservation};
-use service_support_guest::engine::slots::{self, Slot, Slots};
-use service_support_guest::engine::{Failure, Host, Lane, MEMORY_IN_USE};
+use guest::engine::memory::{GuestMemory, Reservation};
+use guest::engine::slots::{self, Slot, Slots};
+use guest::engine::{Failure, Host, Lane, MEMORY_IN_USE};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

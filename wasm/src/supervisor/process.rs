@@ -5,9 +5,9 @@ use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Reques
 use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryFutureExt};
-use service_support_guest::engine::memory::Reservation;
-use service_support_guest::engine::slots::Slot;
-use service_support_guest::engine::{
+use guest::engine::memory::Reservation;
+use guest::engine::slots::Slot;
+use guest::engine::{
     CONCURRENT_CALLS_MAX, Failure, Host, HostCall, Lane, Report, STEP_WAIT_MAX, StreamCall, StreamReply,
 };
 use std::collections::BTreeMap;

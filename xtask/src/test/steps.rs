@@ -42,7 +42,7 @@ pub fn packages() -> Result<()> {
     }
     // Check that the public crates can be packaged, together with the workspace crates that they depend on.
     let mut package = cargo::command(&["package", "--quiet", "--no-verify", "--allow-dirty", "--exclude-lockfile"]);
-    for name in ["wire", "sdk", "charset", "places", "services", "service-*", "client"] {
+    for name in ["wire", "sdk", "charset", "guest", "places", "services", "service-*", "client"] {
         package.args(["-p", name]);
     }
     run_within(5, &mut package)?;

@@ -4,7 +4,7 @@ use super::Finding;
 use super::scan::Line;
 use super::workspace::{File, Workspace};
 
-const RUNTIME: &[&str] = &["actors/src/", "node/server/src/", "sdk/src/", "services/support/guest/src/"];
+const RUNTIME: &[&str] = &["actors/src/", "node/server/src/", "sdk/src/", "guest/src/"];
 
 /// The endings of the paths to which the rule does not apply.
 const EXEMPT: &[&str] = &[

@@ -7,10 +7,11 @@ use super::workspace::{File, Workspace};
 const LINES_MAX: usize = 500;
 
 /// The layers that must be deterministic for a given simulation seed.
-const ORDERED: &[&str] = &["cluster", "actors", "storage", "places", "services", "sdk"];
+const ORDERED: &[&str] = &["cluster", "actors", "storage", "guest", "places", "services", "sdk"];
 
 /// Code that gets its clock, disk, network and randomness as arguments, so that simulations can replay it.
 const PURE: &[&str] = &[
+    "guest/src/",
     "places/src/",
     "services/",
     "sdk/src/",

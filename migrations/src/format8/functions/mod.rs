@@ -6,12 +6,12 @@
 #[cfg(test)]
 mod tests;
 
+use guest::deployments::open_settings;
+use guest::triggers::EVENTS;
 use sdk::migration::{Step, Visit};
 use sdk::{Read, Result, Tx};
 use service_function::WakeRequest;
 use service_function::internals::{FUNCTION, Record, VERSIONS};
-use service_support_guest::deployments::open_settings;
-use service_support_guest::triggers::EVENTS;
 
 pub(super) const STEPS: &[Step] = &[
     Step { name: "functions", service: "function", table: "function", run: migrate_function },

@@ -1,10 +1,10 @@
 use super::*;
+use guest::gateway::Context;
+use guest::testing::{FakeGateway, engine, responded};
 use sdk::migration::Finding;
 use sdk::{Format, Key, Request, Sandbox};
 use serde::{Deserialize, Serialize};
 use service_function::{DeployRequest, DescribeRequest, Func, RollbackRequest, UpdateRequest};
-use service_support_guest::gateway::Context;
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::sync::Arc;
 
 const NAME: &str = "pay";

@@ -7,6 +7,7 @@
 mod tests;
 
 use super::functions::{STRICTER_RULES, is_of_2026};
+use guest::triggers::EVENTS;
 use sdk::migration::{Step, Visit};
 use sdk::{Endpoint, Read, Result, Tx};
 use serde::Deserialize;
@@ -16,7 +17,6 @@ use service_actor::internals::rows::{ROWS, STATE};
 use service_actor::internals::workflow_engine::journal::{Review, STEPS_MAX};
 use service_actor::internals::workflow_engine::review;
 use service_actor::runs::{BeginAdoptionRequest, ReviewRunsRequest, workflow_name};
-use service_support_guest::triggers::EVENTS;
 use service_workflow::WakeRequest;
 use service_workflow::internals::triggers::TRIGGERS;
 use std::collections::BTreeMap;

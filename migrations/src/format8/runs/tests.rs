@@ -1,10 +1,10 @@
 use super::*;
+use guest::gateway::Context;
+use guest::testing::{FakeGateway, engine, responded};
 use sdk::{Format, Json, Sandbox};
 use service_actor::DeployRequest;
 use service_actor::internals::workflow_engine::journal::{Journal, State};
 use service_actor::runs::{ReadRunRequest, run_entity, workflow_entity};
-use service_support_guest::gateway::Context;
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use service_workflow::Triggers;
 use std::sync::Arc;
 use std::time::Duration;
@@ -100,7 +100,7 @@ fn a_failed_run_keeps_its_doubt_for_its_retry() {
 fn services() -> (Sandbox, Sandbox) {
     let actors = Sandbox::new(service_actor::service());
     let workflows = Sandbox::new(service_workflow::service()).beside(&actors);
-    let answer = |_: &str, invocation: &service_support_guest::engine::Invocation| {
+    let answer = |_: &str, invocation: &guest::engine::Invocation| {
         let reply = match invocation.request.as_ref().is_none_or(|request| request.body.0.is_empty()) {
             true => json!([{"name": "order", "methods": [], "open": [], "state_version": 1}]),
             false => json!({"open": [{"kind": "signal", "name": "go", "signal": "go"}], "differences": {}}),

@@ -1,7 +1,7 @@
 //! Replaces an app's module with its bundle.
 
 use crate::output;
-use service_support_guest::site::MODULES;
+use guest::site::MODULES;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 

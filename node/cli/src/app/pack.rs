@@ -2,7 +2,7 @@
 
 use super::module;
 use flate2::{Compression, write::GzEncoder};
-use service_support_guest::site::{BYTES_MAX, FILES_MAX};
+use guest::site::{BYTES_MAX, FILES_MAX};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};

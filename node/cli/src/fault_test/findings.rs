@@ -1,10 +1,10 @@
 //! What goes wrong without a caller to tell: failed runs, dead letters, and values that storing changes.
 
+use guest::http::HttpRequest;
+use guest::logs::Notices;
 use sdk::Result;
 use serde::Deserialize;
 use serde_json::Value;
-use service_support_guest::http::HttpRequest;
-use service_support_guest::logs::Notices;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A test that runs out of time after this many events from one source may have a loop.

@@ -1,4 +1,4 @@
-//! Runs scripts in the real engine, in [lockstep](service_support_guest::engine::lockstep) with the virtual clock.
+//! Runs scripts in the real engine, in [lockstep](guest::engine::lockstep) with the virtual clock.
 //!
 //! While a script runs, the executor's thread is blocked. Only one thing happens at a time, and no order depends on how
 //! long a script takes.
@@ -10,16 +10,14 @@ use futures::channel::oneshot;
 use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryFutureExt};
+use guest::engine::lockstep::{Lockstep, Pause, Request, Resume, Start};
+use guest::engine::slots::{self, Slot};
+use guest::engine::{Delivery, Replay, StreamCall, StreamReply};
+use guest::engine::{Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report};
+use guest::reasons::STEP_NOT_REACHED;
 use rand::Rng;
 use sdk::{Bytes, Error, Time};
 use serde_json::Value;
-use service_support_guest::engine::lockstep::{Lockstep, Pause, Request, Resume, Start};
-use service_support_guest::engine::slots::{self, Slot};
-use service_support_guest::engine::{Delivery, Replay, StreamCall, StreamReply};
-use service_support_guest::engine::{
-    Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report,
-};
-use service_support_guest::reasons::STEP_NOT_REACHED;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};

@@ -41,10 +41,10 @@ use crate::output::{self, Format};
 use crate::project::adapters::TOOLS;
 use crate::spinner::Spinner;
 use clap::Args;
+use guest::engine::Language;
 use node_push::commands::simulated::TestedProject;
 use runner::{Runner, Seeds, Verdict};
 use serde::Serialize;
-use service_support_guest::engine::Language;
 use session::Script;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -142,8 +142,7 @@ fn find_tests(project: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 fn read(file: &Path) -> Result<Script, Failure> {
-    let text =
-        |file: &Path| charset::read(file).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())));
+    let text = |file: &Path| charset::read(file).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())));
     let Some(extension) =
         EXTENSIONS.iter().find(|known| file.extension().is_some_and(|is| is.eq_ignore_ascii_case(known)))
     else {

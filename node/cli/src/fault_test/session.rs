@@ -8,16 +8,14 @@ use futures::channel::{mpsc, oneshot};
 use futures::future::{BoxFuture, ready};
 use futures::stream::{AbortHandle, AbortRegistration, abortable};
 use futures::{FutureExt, StreamExt};
+use guest::engine::{Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Limits, Program};
+use guest::gateway::Pieces;
+use guest::http::{HttpRequest, HttpResponse};
 use node_server::ingress::json::{parse, print};
 use sdk::{Fetched, Result};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use service_support_guest::engine::{
-    Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Limits, Program,
-};
-use service_support_guest::gateway::Pieces;
-use service_support_guest::http::{HttpRequest, HttpResponse};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -67,7 +65,7 @@ struct Answer {
 pub async fn run(client: Client, script: Arc<Script>, input: Value, cpu: Duration) -> Result<Value, Failure> {
     let (outside, outbound) = mpsc::unbounded();
     client.world.outside.get_or_init(|| outside);
-    let digest = service_support_guest::code::digest(&script.code);
+    let digest = guest::code::digest(&script.code);
     let program = Program { account: String::new(), language: script.language, digest };
     let body = json!({ "harness": script.harness, "input": input }).to_string();
     let invocation = Invocation {

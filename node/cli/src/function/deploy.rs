@@ -6,11 +6,11 @@ use crate::output::{self, Format};
 use crate::spinner::Spinner;
 use clap::Args;
 use client::Client;
+use guest::code::CODE_BYTES_MAX;
 use node_push::Imports;
 use node_push::model::project::Script;
 use sdk::blob::PIECE_BYTES;
 use serde_json::{Map, Value, json};
-use service_support_guest::code::CODE_BYTES_MAX;
 use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -118,7 +118,9 @@ impl Deploy {
             (code, runtime) = (bundle, "js");
         }
         let (source, upload) = match runtime != "wasm" && code.len() <= INLINE_BYTES_MAX {
-            true => (Some(String::from_utf8(code).map_err(|_| usage("this is binary data, not a script".into()))?), None),
+            true => {
+                (Some(String::from_utf8(code).map_err(|_| usage("this is binary data, not a script".into()))?), None)
+            }
             false => (None, Some(code)),
         };
         Ok(Script { runtime: runtime.into(), source, upload })

@@ -10,11 +10,11 @@ use crate::spinner::Spinner;
 use crate::table;
 use clap::Subcommand;
 use client::Client;
+use guest::endpoint::PROJECT_PREFIX;
+use guest::logs::LogLine;
+use guest::reasons::NOT_FOUND;
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
-use service_support_guest::endpoint::PROJECT_PREFIX;
-use service_support_guest::logs::LogLine;
-use service_support_guest::reasons::NOT_FOUND;
 
 #[derive(Subcommand)]
 pub enum Verb {

@@ -10,12 +10,12 @@ use crate::spinner::Spinner;
 use crate::{app, bundle, linked, stops};
 use client::Client;
 use futures::future::BoxFuture;
+use guest::engine::SharedEngine;
 use node_push::commands::account::Account;
 use node_push::model::project::Script;
 use node_push::{Call, Change, Connection, Error, Imports, Reporter, Toolchain, Tools};
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::Value;
-use service_support_guest::engine::SharedEngine;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

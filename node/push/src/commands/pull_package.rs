@@ -10,8 +10,8 @@ use crate::model::spec::{Installation, Interface, Spec};
 use crate::model::step::Entry;
 use crate::model::trigger::function_name;
 use crate::model::{diff, render};
+use guest::settings::SECRET_PREFIX;
 use service_package::{HOST_SECRET_PREFIX, MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, project_of};
-use service_support_guest::settings::SECRET_PREFIX;
 
 /// Gives `entry` the keys of `[services.NAME]`, and takes `main` and the shared variables out of the `inner` entries.
 /// Returns the start of the package's file. `declared` is from the entry's note.

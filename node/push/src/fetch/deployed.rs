@@ -8,7 +8,7 @@ use crate::model::kind::{Kind, Name, TRIAL_PREFIX};
 use crate::model::live::{DeploymentStatus, Live, Version, WORKER};
 use crate::model::migration;
 use crate::model::spec::Domains;
-use service_support_guest::engine::Language;
+use guest::engine::Language;
 use std::time::Duration;
 
 pub const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
@@ -69,7 +69,7 @@ pub fn read(api: &Reader, kind: Kind, name: &str) -> Result<Option<Live>> {
 }
 
 fn extension(runtime: &str) -> &'static str {
-    match service_support_guest::settings::language(runtime) {
+    match guest::settings::language(runtime) {
         Some(Language::JavaScript) => "js",
         Some(Language::TypeScript) => "ts",
         _ if runtime == WORKER => WORKER,

@@ -14,7 +14,7 @@ const CHANGES_MAX: usize = 40;
 const CHANGE_BYTES_MAX: usize = 120;
 pub const ENDED_ACCESS_MAX: usize = 200;
 /// How many releases of a project can be rolled back. Apps and functions keep this many earlier versions.
-const ROLLBACKS_MAX: usize = service_support_guest::deployments::VERSIONS_KEPT - 1;
+const ROLLBACKS_MAX: usize = guest::deployments::VERSIONS_KEPT - 1;
 /// In base64, a piece fits a secret.
 pub(crate) const PIECE_BYTES: usize = 45 << 10;
 pub(crate) const PIECES_MAX: usize = 48;

@@ -9,9 +9,9 @@ use super::notes::{Stored, digest};
 use super::spec::Code;
 use crate::document::{Object, to_json};
 use crate::error::Result;
+use guest::engine::Language;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use service_support_guest::engine::Language;
 use std::path::{Path, PathBuf};
 
 pub const FOLDER: &str = "migrations";

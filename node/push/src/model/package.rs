@@ -7,8 +7,8 @@ use super::migration;
 use super::spec::{Code, Endpoint, Env, Installation, Interface, as_set};
 use crate::document::{Document, Field, Map, to_value};
 use crate::error::{Problem, Result, invalid, refused};
+use guest::settings::SECRET_PREFIX;
 use service_package::{HOST_SECRET_PREFIX, MAIN_ENTRYPOINT, MAIN_EXPORTS_VARIABLE, MAIN_FUNCTION};
-use service_support_guest::settings::SECRET_PREFIX;
 
 /// The project's name in an installation's notes. It is fixed, so that a renamed package runs no migration again.
 pub const PROJECT: &str = "package";

@@ -7,9 +7,9 @@ use super::kind::Kind;
 use super::live::Live;
 use super::notes::Note;
 use crate::document::{Document, Object};
+use guest::settings::SECRET_PREFIX;
 use serde::Deserialize;
 use serde_json::Value;
-use service_support_guest::settings::SECRET_PREFIX;
 use std::collections::BTreeMap;
 
 /// Shorter secrets are not redacted from messages, because they would match ordinary words.

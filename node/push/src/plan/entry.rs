@@ -9,7 +9,7 @@ use crate::model::project::Content;
 use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
 use crate::model::{diff, secrets};
-use service_support_guest::settings::SECRET_PREFIX;
+use guest::settings::SECRET_PREFIX;
 
 /// Decides what becomes of an entry that is no longer wanted.
 pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {

@@ -7,7 +7,7 @@ use crate::model::migration::{self, Converter, MigrationCode, MigrationFile, num
 use crate::model::notes::digest;
 use crate::model::project::Script;
 use crate::model::spec::Code;
-use service_support_guest::engine::Language;
+use guest::engine::Language;
 use std::path::Path;
 
 pub fn list(project: &Path) -> Result<Vec<MigrationFile>> {

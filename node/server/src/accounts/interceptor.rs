@@ -8,15 +8,15 @@ use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest};
 use super::{
-    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, outcomes, pause, restores, scope, separate,
-    storage,
+    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest_context, installations, outcomes, pause, restores, scope,
+    separate, storage,
 };
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::outcome::OutcomeRequest;
+use guest::replies::is_unguessable;
 use sdk::end_user::UserEntry;
 use serde_json::json;
-use service_support_guest::replies::is_unguessable;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -50,8 +50,8 @@ pub async fn dispatch(
     let key = if reaches_host { call.endpoint.checked_key(&call.body)? } else { key };
     if let Some(entry) = user_entry {
         let mut call = separate_request_id(caller, call)?;
-        if guest::takes_context(&call.endpoint) {
-            call = guest::with_context(caller, call)?;
+        if guest_context::takes_context(&call.endpoint) {
+            call = guest_context::with_context(caller, call)?;
         }
         return Box::pin(end_users::run(&**inside, &entry, caller.end_user_with_ip(), call)).await;
     }
@@ -69,11 +69,12 @@ pub async fn dispatch(
         }
         actors::system::SERVICE => inside.call(call).await,
         _ if scope::is_of_packages(&call.endpoint) && !call.endpoint.reads && route.target().is_none() => {
-            let call = if call.endpoint.kind == Kind::Handler { guest::with_context(caller, call)? } else { call };
+            let call =
+                if call.endpoint.kind == Kind::Handler { guest_context::with_context(caller, call)? } else { call };
             Box::pin(installations::change(&**inside, call)).await
         }
-        _ if guest::takes_context(&call.endpoint) => {
-            inside.call(guest::with_context(caller, separate_request_id(caller, call)?)?).await
+        _ if guest_context::takes_context(&call.endpoint) => {
+            inside.call(guest_context::with_context(caller, separate_request_id(caller, call)?)?).await
         }
         _ => inside.call_with_key(call, key).await,
     }

@@ -13,7 +13,7 @@ mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
 pub(crate) mod erasures;
-pub(crate) mod guest;
+pub(crate) mod guest_context;
 pub mod installations;
 pub(crate) mod interceptor;
 pub(crate) mod meter;

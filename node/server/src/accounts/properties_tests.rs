@@ -1,7 +1,7 @@
 //! Shows that the declared properties select the services and endpoints that they are meant for.
 
 use super::installations::Route;
-use super::{api, guest, restores, scope};
+use super::{api, guest_context, restores, scope};
 use actors::call::Call;
 use actors::router::rules::is_invocation;
 use sdk::Service;
@@ -91,7 +91,7 @@ fn the_same_calls_are_invocations_and_get_a_context() {
         let is_about_workers = it.service == "package" && ["Reply", "Workers"].contains(&it.name);
         let is_listed = ["function", "app", "actor", "workflow", "package"].contains(&it.service);
         let is_handler = it.kind == Kind::Handler && it.name != "Serve" && !is_about_workers;
-        assert_eq!(guest::takes_context(&it), is_listed && is_handler || is_stream_of_package, "{}", it.id());
+        assert_eq!(guest_context::takes_context(&it), is_listed && is_handler || is_stream_of_package, "{}", it.id());
     }
 }
 

@@ -15,7 +15,7 @@ use super::{SERVICE, storage};
 use actors::call::{Call, Dispatch, Pending};
 use actors::fairness::{Turn, Turns};
 use actors::system::outcome::OutcomeRequest;
-use service_support_guest::visit::VISIT;
+use guest::visit::VISIT;
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

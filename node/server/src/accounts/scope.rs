@@ -119,7 +119,7 @@ fn allow_sign_up_hook(held: &[String], endpoint: &Endpoint, body: &[u8]) -> Resu
     let Some(hook) = request["options"]["before_sign_up"].as_str().filter(|hook| !hook.is_empty()) else {
         return Ok(());
     };
-    let [(functions, _), _apps] = service_support_guest::gateway::SERVICES;
+    let [(functions, _), _apps] = guest::gateway::SERVICES;
     let (service, name) = hook.split_once('.').unwrap_or((functions, "Call"));
     allow_named(held, service, name, false).map_err(|_| lacks(&format!("{service}:{name}, which before_sign_up needs")))
 }

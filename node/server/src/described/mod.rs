@@ -6,10 +6,10 @@ mod request;
 pub use outline::outline;
 pub use request::typed;
 
+use guest::http::BODY_BYTES_MAX;
 use sdk::describe::{Described, DescribedEndpoint, DescribedError, Field};
 use serde_json::{Value, json};
 use service_package::{Declaration, Interface};
-use service_support_guest::http::BODY_BYTES_MAX;
 use wire::{JsonObject, Kind};
 
 /// Describes the installation `name`. Its schemas stay as their author wrote them, so the conventions of built-in

@@ -7,12 +7,12 @@ use crate::accounts::callable;
 use crate::accounts::installations::{Installed, runs_main};
 use crate::described;
 use bytes::Bytes;
+use guest::http::BODY_BYTES_MAX;
 use sdk::EndUser;
 use serde_json::Value;
 use service_package::{
     CallReadOnlyRequest, CallRequest, CallResponse, CallStreamReadOnlyRequest, CallStreamRequest, Declaration,
 };
-use service_support_guest::http::BODY_BYTES_MAX;
 use std::sync::{Arc, LazyLock};
 use wire::coerce::Coercer;
 use wire::endpoint::{TextCodec, decode, encode};

@@ -5,13 +5,13 @@ use super::resolver::Rights;
 use super::screening::Screening;
 use super::{Catalogue, Operation, ResolvedEndpoint, check_size, declared, gateway, json};
 use crate::accounts::installations::{Installations, Route};
-use crate::accounts::{end_users, guest, scope};
+use crate::accounts::{end_users, guest_context, scope};
 use crate::deadline::{FUNCTION_DEADLINE_MAX, runs_function, time_for_call};
 use actors::call::{Answer, Call, Dispatch};
+use guest::gateway::Pieces;
 use sdk::end_user::{self, Audience, EndUser};
 use sdk::runtime::RawItems;
 use sdk::screen::Sender;
-use service_support_guest::gateway::Pieces;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -155,8 +155,8 @@ async fn enter(
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
     route.allow_request(&scopes, &call)?;
     call = route.confine(call)?;
-    if guest::takes_context(&call.endpoint) {
-        call = guest::add_context(call, route.scopes(scopes), depth, time)?;
+    if guest_context::takes_context(&call.endpoint) {
+        call = guest_context::add_context(call, route.scopes(scopes), depth, time)?;
     }
     let answer = match entry {
         Some(entry) => {

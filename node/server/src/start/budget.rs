@@ -11,8 +11,8 @@ use crate::ingress::{http, rpc};
 use crate::limiter::Bounds;
 use cluster::consensus;
 use sdk::Resources;
+use sdk::memory::WorkMemory;
 use sdk::provider::Providers;
-use service_support_memory::WorkMemory;
 use std::sync::Arc;
 use storage::state::rocks;
 

@@ -68,7 +68,7 @@ pub struct Options {
     /// The time between checks of all stored rows for damage, by default 24 hours. Zero turns them off.
     pub scrub_interval: Option<Duration>,
     /// The engine that runs functions. Without one, the node refuses to run them.
-    pub engine: Option<service_support_guest::engine::SharedEngine>,
+    pub engine: Option<guest::engine::SharedEngine>,
     /// The engine that answers `db.Sql`. Without one, the node refuses that call.
     #[doc(hidden)]
     pub sql_engine: Option<service_support_sql::SqlEngine>,

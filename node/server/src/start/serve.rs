@@ -20,7 +20,7 @@ use cluster::meta::differences;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
-use service_support_memory::{ContentCache, Pool, WorkMemory};
+use sdk::memory::{ContentCache, Pool, WorkMemory};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

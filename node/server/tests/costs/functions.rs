@@ -2,9 +2,9 @@
 
 use crate::connection::{Connection, post};
 use crate::node::{self, COMMITS, OPERATOR_TOKEN, QUERIES};
+use guest::engine::HostCall;
+use guest::testing::{FakeGateway, engine, responded};
 use serde_json::json;
-use service_support_guest::engine::HostCall;
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 

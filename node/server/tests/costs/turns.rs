@@ -2,8 +2,8 @@
 
 use crate::connection::{Connection, post};
 use crate::node::{self, COMMITS, OPERATOR_TOKEN, QUERIES, WRITES};
+use guest::testing::{FakeGateway, engine, responded};
 use serde_json::{Value, json};
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

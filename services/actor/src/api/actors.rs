@@ -1,7 +1,7 @@
 //! The requests and responses that call, watch and manage actors.
 
 use super::{ANY_CLASS, CLASS, CLASS_PATTERN, Entry, KEY, Message, NAME, NUMBER, Problem, TEXT, VALUE, WORD};
-use service_support_guest::gateway::Context;
+use guest::gateway::Context;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Json, Rfc3339, api_types};
 

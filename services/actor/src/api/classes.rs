@@ -1,8 +1,8 @@
 //! The requests and responses that deploy and manage classes.
 
 use super::{ANY_CLASS, CLASS, CLASS_PATTERN, METHODS, NUMBER, VERSION, WORD};
-use service_support_guest::gateway::Context;
-use service_support_guest::settings::{ENV, MEMORY, RELEASE, SCOPES, TIMEOUT};
+use guest::gateway::Context;
+use guest::settings::{ENV, MEMORY, RELEASE, SCOPES, TIMEOUT};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Rfc3339, api_types};

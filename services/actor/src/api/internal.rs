@@ -6,9 +6,9 @@ use super::steps::CONCURRENCY;
 use super::turns::OUTCOMES;
 use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, ServiceCall, Turn};
 use super::{STATE, TEXT, VALUE, VERSION, WORD};
-use service_support_guest::code::{Code, OFFSET};
-use service_support_guest::logs::{LINES, LogLine};
-use service_support_guest::settings::{RELEASE, SCOPES, Settings};
+use guest::code::{Code, OFFSET};
+use guest::logs::{LINES, LogLine};
+use guest::settings::{RELEASE, SCOPES, Settings};
 use wire::limits::Bound;
 use wire::{Json, api_types};
 

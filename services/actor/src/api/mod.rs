@@ -12,18 +12,16 @@ mod turns;
 
 pub use actors::*;
 pub use classes::*;
+pub use guest::logs::LogLine;
+pub use guest::reasons::{BAD_CODE, BAD_ENV, BAD_LOGS_TYPE, BAD_SOURCE, BUSY, LIMIT_EXCEEDED, NOT_FOUND};
 pub use internal::*;
-pub use service_support_guest::logs::LogLine;
-pub use service_support_guest::reasons::{
-    BAD_CODE, BAD_ENV, BAD_LOGS_TYPE, BAD_SOURCE, BUSY, LIMIT_EXCEEDED, NOT_FOUND,
-};
 pub use turns::*;
 
+use guest::code::Piece;
+use guest::logs::LogLines;
 use protection::*;
 use runs::*;
 use sdk::migration::ReviewResponse;
-use service_support_guest::code::Piece;
-use service_support_guest::logs::LogLines;
 use steps::*;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};

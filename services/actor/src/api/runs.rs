@@ -4,7 +4,7 @@ use super::{
     CLASS, CLASS_PATTERN, Class, DeliverRequest, DeployRequest, KEY, StoreRequest, TEXT, VALUE, VERSION, WORD,
 };
 use super::{actor_id, class_id};
-use service_support_guest::gateway::Context;
+use guest::gateway::Context;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Json, Reason, Rfc3339, api_types};
 

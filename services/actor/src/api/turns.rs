@@ -2,7 +2,7 @@
 //! workers use the same types.
 
 use super::{CLASS, CLASS_PATTERN, EFFECTS_MAX, KEY, NAME, STATE, TEXT, TURN_MESSAGES_MAX, VALUE, VERSION, WORD};
-use service_support_guest::gateway::Context;
+use guest::gateway::Context;
 use wire::limits::Bound;
 use wire::{Json, api_types};
 

@@ -3,12 +3,12 @@
 use super::rows::{fresh, keep_reply_briefly};
 use crate::api::runs::{PinRequest, PinnedVersion, Pins, ReadPinsRequest, workflow_name};
 use crate::api::*;
+use guest::code::{Code, Piece, digest};
+use guest::deployments::{CONTENT, Deployed, Fields, LOG, VERSIONS_KEPT, open_settings, seal_settings};
+use guest::logs::{self, LogLines};
 use sdk::blob::{self, Blob};
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
-use service_support_guest::code::{Code, Piece, digest};
-use service_support_guest::deployments::{CONTENT, Deployed, Fields, LOG, VERSIONS_KEPT, open_settings, seal_settings};
-use service_support_guest::logs::{self, LogLines};
 
 pub static CLASS: Row<ClassRecord> = Row::new("class").large();
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions").large();

@@ -4,11 +4,11 @@ use super::classes::{self, ClassRecord, WORKER};
 use super::rows::fresh;
 use super::{script, workflow_engine};
 use crate::api::*;
+use guest::deployments::{Deployed, is_retry, or};
+use guest::directory::normal;
+use guest::settings::{Settings, scopes_for};
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::deployments::{Deployed, is_retry, or};
-use service_support_guest::directory::normal;
-use service_support_guest::settings::{Settings, scopes_for};
 
 /// Every actor can send messages to all others, so whoever deploys or runs an actor needs this scope.
 pub const SEND_SCOPE: &str = "actor:Send";

@@ -1,9 +1,9 @@
 //! The examples of the `actor` service. They run in this order.
 
 use crate::api::*;
+use guest::code::digest;
 use sdk::{Json, Service};
 use serde_json::json;
-use service_support_guest::code::digest;
 
 pub const COUNTER: &str = "export class Counter { state = { n: 0 }; add({ n }) { \
     this.emit('added', n); console.log('adding'); return this.state.n += n } }";

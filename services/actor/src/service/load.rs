@@ -3,11 +3,11 @@
 
 use super::rows::within;
 use crate::api::runs::workflow_name;
+use guest::engine::slots::{Place, Pool};
+use guest::gateway::{Gateway, GuestCall, SharedGateway};
+use guest::reasons::{ENGINE_DOWN, TOO_BUSY};
+use sdk::memory::WorkMemory;
 use sdk::prelude::*;
-use service_support_guest::engine::slots::{Place, Pool};
-use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
-use service_support_guest::reasons::{ENGINE_DOWN, TOO_BUSY};
-use service_support_memory::WorkMemory;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;

@@ -35,10 +35,10 @@ mod workflow_classes;
 pub mod workflow_engine;
 
 use crate::api::*;
+use guest::deployments::{BUILD_LOG, CONTENT, LOG};
 use sdk::Service;
 use sdk::end_user::Audience;
 use sdk::screen::BAD_RELEASE;
-use service_support_guest::deployments::{BUILD_LOG, CONTENT, LOG};
 
 /// Returns the `actor` service.
 pub fn service() -> Service {
@@ -169,7 +169,5 @@ pub fn service() -> Service {
         .refuses::<TailRequest>(&[CLASS_NOT_FOUND])
         .refuses::<TakeRequest>(&[CLASS_NOT_FOUND, BAD_RUNTIME])
         .refuses::<CommitRequest>(&[BAD_OUTCOMES]);
-    examples::add(service_support_guest::replies::declare::<workflow_engine::step::Steps>(
-        service.on_retain(post::retain),
-    ))
+    examples::add(guest::replies::declare::<workflow_engine::step::Steps>(service.on_retain(post::retain)))
 }

@@ -1,9 +1,9 @@
 //! A *notice* is a log line that says what storing has changed in a value. A script writes it in every turn or step,
 //! and the log gets it once for each version.
 
+use guest::deployments::LOG;
+use guest::logs::{LINES_KEPT, LogLine, Notices};
 use sdk::prelude::*;
-use service_support_guest::deployments::LOG;
-use service_support_guest::logs::{LINES_KEPT, LogLine, Notices};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 

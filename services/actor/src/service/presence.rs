@@ -6,9 +6,9 @@
 //! to the shared topic, so only a user who may watch can signal.
 
 use crate::api::*;
+use guest::code::digest;
 use sdk::Bus;
 use sdk::prelude::*;
-use service_support_guest::code::digest;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

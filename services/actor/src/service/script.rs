@@ -5,15 +5,15 @@ use super::rows::problem;
 use crate::api::*;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use guest::code::digest;
+use guest::engine::{Failure, Host, HostCall, HostReply, Lane, Report};
+use guest::gateway::Context;
+use guest::http::{HttpRequest, HttpResponse};
+use guest::run::{Guest, ReadCode};
+use guest::settings::Settings;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use serde::de::DeserializeOwned;
-use service_support_guest::code::digest;
-use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Lane, Report};
-use service_support_guest::gateway::Context;
-use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::run::{Guest, ReadCode};
-use service_support_guest::settings::Settings;
 use std::sync::OnceLock;
 
 /// The entrypoint that tells the engine's JavaScript prelude to run a script's actor classes.

@@ -14,9 +14,9 @@ use super::script::{Output, Ran};
 use super::{commit, finish, inbox, load, post, ready, remote, shared_read};
 use crate::api::*;
 use futures::future::{Either, join_all, select};
+use guest::settings::scopes_for;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
-use service_support_guest::settings::scopes_for;
 use std::pin::pin;
 use std::time::Duration;
 

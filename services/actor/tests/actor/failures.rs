@@ -110,7 +110,7 @@ fn messages_wait_while_the_engine_is_busy_or_other_scripts_use_its_memory() {
     sandbox.provide(Arc::new(engine(|_, _| (vec![], Failure::Busy("busy".into()).into()))));
     send(&sandbox, "a", json!({"tag": 1}));
     (0..100).for_each(|_| sandbox.advance(SECOND));
-    let memory_in_use = service_support_guest::engine::MEMORY_IN_USE;
+    let memory_in_use = guest::engine::MEMORY_IN_USE;
     sandbox.provide(Arc::new(engine(move |_, _| (vec![], Failure::Limit(memory_in_use.into()).into()))));
     (0..100).for_each(|_| sandbox.advance(3 * SECOND));
     assert_eq!((inspect(&sandbox, "a").actor.waiting, dead_letters(&sandbox, "a")), (1, vec![]));

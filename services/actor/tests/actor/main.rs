@@ -9,13 +9,13 @@ mod shared_read;
 mod turns;
 mod workers;
 
+use guest::engine::{Failure, Invocation, Report};
+use guest::gateway::{Context, Gateway, GuestCall, SharedGateway};
+use guest::testing::{FakeGateway, engine, responded};
 use sdk::{Json, Result, Sandbox};
 use serde_json::{Value, json};
 use service_actor::internals::examples::COUNTER;
 use service_actor::*;
-use service_support_guest::engine::{Failure, Invocation, Report};
-use service_support_guest::gateway::{Context, Gateway, GuestCall, SharedGateway};
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::sync::Arc;
 use std::time::Duration;
 

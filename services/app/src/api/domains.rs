@@ -1,8 +1,8 @@
 //! The errors, requests and responses of the endpoints for custom domains.
 
 use super::{NAME, TEXT};
-use service_support_guest::http::ID;
-use service_support_guest::settings::WORD;
+use guest::http::ID;
+use guest::settings::WORD;
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, api_types};
 

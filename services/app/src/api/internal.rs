@@ -1,11 +1,11 @@
 //! The requests and responses of the internal endpoints.
 
 use super::{App, PORT, SOURCE, TEXT, VERSION};
-use service_support_guest::code::{Code, OFFSET, PIECE};
-use service_support_guest::gateway::Context;
-use service_support_guest::http::ID;
-use service_support_guest::logs::{LINES, LogLine};
-use service_support_guest::settings::{LONG_TIMEOUT, Settings, WORD};
+use guest::code::{Code, OFFSET, PIECE};
+use guest::gateway::Context;
+use guest::http::ID;
+use guest::logs::{LINES, LogLine};
+use guest::settings::{LONG_TIMEOUT, Settings, WORD};
 use wire::limits::Bound;
 use wire::{Bytes, api_types};
 
@@ -25,7 +25,7 @@ const STATUS: Bound = Bound::range(0, 599);
 const ROUTES: Bound = RULES.each(&RULE_TEXT);
 const ATTEMPT: Bound = Bound::range(0, i32::MAX as i64);
 
-service_support_guest::deployment_requests!();
+guest::deployment_requests!();
 
 api_types! {
     /// Gives an app the public id that was claimed for it after an import.

@@ -4,12 +4,12 @@ use super::bundle::Bundle;
 use super::{ids, queries, serve};
 use crate::api::*;
 use futures::FutureExt;
+use guest::gateway::Context;
+use guest::http::HttpRequest;
+use guest::logs;
+use guest::run::Guest;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
-use service_support_guest::gateway::Context;
-use service_support_guest::http::HttpRequest;
-use service_support_guest::logs;
-use service_support_guest::run::Guest;
 use service_support_source::archive::{self, Files};
 use service_support_source::repo::Repo;
 

@@ -3,10 +3,10 @@
 use super::manifest::{MANIFEST, Manifest, invalid};
 use crate::api::*;
 use flate2::{Compression, write::GzEncoder};
+use guest::code::digest;
+use guest::site::{BYTES_MAX, MODULES};
 use sdk::prelude::*;
 use service_support_common::media;
-use service_support_guest::code::digest;
-use service_support_guest::site::{BYTES_MAX, MODULES};
 use service_support_source::archive::{self, Files};
 use std::io::Write;
 

@@ -3,12 +3,12 @@
 use super::ids;
 use super::rows::Record;
 use crate::api::*;
+use guest::deployments::{Deployed, checked_region, is_retry, or};
+use guest::directory::{check_name, normal};
+use guest::gateway::Context;
+use guest::settings::{Settings, scopes_for};
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::deployments::{Deployed, checked_region, is_retry, or};
-use service_support_guest::directory::{check_name, normal};
-use service_support_guest::gateway::Context;
-use service_support_guest::settings::{Settings, scopes_for};
 use service_support_source::repo::{self, DEFAULT_BRANCH, Repo};
 
 const DEFAULT_PORT: i32 = 8080;

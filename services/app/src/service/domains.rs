@@ -1,14 +1,14 @@
 //! The public endpoints for custom domains, and the check of their TXT records.
 
 use crate::api::*;
+use guest::directory::normal;
+use guest::site::{self, NodeHosts};
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::{Name, RData, RecordType};
 use sdk::fetch::{Host, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
 use service_support_common::inner;
-use service_support_guest::directory::normal;
-use service_support_guest::site::{self, NodeHosts};
 use service_support_network::dns;
 
 pub static PER_ACCOUNT: Setting =

@@ -2,9 +2,9 @@
 
 use super::{caching, rules};
 use crate::api::*;
+use guest::site::PATH_BYTES_MAX;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::site::PATH_BYTES_MAX;
 
 /// Returns the file at `path` with the newest kept version that has it. `current` does not have it.
 pub async fn find(cx: &Cx, current: &Loaded, path: &str) -> Result<Option<(File, Loaded)>> {

@@ -3,11 +3,11 @@
 use super::lookup::{self, INDEX, NOT_FOUND_PAGE, Target, header};
 use super::{caching, earlier, queries, rules};
 use crate::api::*;
+use guest::http::{Header, HttpRequest, HttpResponse, Span};
 use sdk::blob::PIECE_BYTES;
+use sdk::memory::ContentCache;
 use sdk::prelude::*;
 use sdk::public::Served;
-use service_support_guest::http::{Header, HttpRequest, HttpResponse, Span};
-use service_support_memory::ContentCache;
 use std::ops::Range;
 use std::sync::Arc;
 

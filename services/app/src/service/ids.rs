@@ -1,13 +1,13 @@
 //! The endpoints that manage the public ids of apps.
 
 use crate::api::*;
+use guest::deployments::ID;
+use guest::directory::{self, Claimed, check_name, normal};
+use guest::http::Owned;
+use guest::site;
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
-use service_support_guest::deployments::ID;
-use service_support_guest::directory::{self, Claimed, check_name, normal};
-use service_support_guest::http::Owned;
-use service_support_guest::site;
 
 /// The node's HTTP server handles this route itself, because an app accepts any method and sets its own headers.
 const PUBLIC: Route = Route::shared("apps");

@@ -2,11 +2,11 @@
 
 use super::{queries, rules};
 use crate::api::*;
+use guest::http::HttpRequest;
+use guest::site::PATH_BYTES_MAX;
 use percent_encoding::percent_decode_str;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::http::HttpRequest;
-use service_support_guest::site::PATH_BYTES_MAX;
 use std::borrow::Cow;
 
 pub const INDEX: &str = "index.html";

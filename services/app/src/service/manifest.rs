@@ -2,10 +2,10 @@
 
 use super::{caching, rules};
 use crate::api::*;
+use guest::settings::TIME_MAX;
 use percent_encoding::{percent_decode_str, utf8_percent_encode};
 use sdk::prelude::*;
 use sdk::settings::parse_duration;
-use service_support_guest::settings::TIME_MAX;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 

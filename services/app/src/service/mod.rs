@@ -18,14 +18,14 @@ mod serve;
 mod versions;
 
 use crate::api::*;
+use guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
+use guest::directory::REGIONS;
+use guest::site::DOMAIN;
+use guest::{limit, replies, visit};
 use rows::{APP, FILES, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, Service, Time};
-use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
-use service_support_guest::directory::REGIONS;
-use service_support_guest::site::DOMAIN;
-use service_support_guest::{limit, replies, visit};
 use service_support_source::repo;
 
 /// Returns the `app` service.

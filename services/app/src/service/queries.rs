@@ -3,13 +3,13 @@
 use super::rows::*;
 use super::{domains, ids};
 use crate::api::*;
+use guest::code::{Code, Piece};
+use guest::deployments::uploads::UPLOADS;
+use guest::deployments::{CONTENT, Deployed};
+use guest::directory::{REGIONS, normal};
 use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::code::{Code, Piece};
-use service_support_guest::deployments::uploads::UPLOADS;
-use service_support_guest::deployments::{CONTENT, Deployed};
-use service_support_guest::directory::{REGIONS, normal};
 
 pub async fn get(cx: Cx, req: GetRequest) -> Result<GetResponse> {
     let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;

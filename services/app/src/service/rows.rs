@@ -1,11 +1,11 @@
 //! The stored rows of an app.
 
 use crate::api::*;
+use guest::deployments::uploads::UPLOADS;
+use guest::deployments::{self, CONTENT, Deployed, Fields};
+use guest::settings::Settings;
 use sdk::blob::Blob;
 use sdk::prelude::*;
-use service_support_guest::deployments::uploads::UPLOADS;
-use service_support_guest::deployments::{self, CONTENT, Deployed, Fields};
-use service_support_guest::settings::Settings;
 
 pub static APP: Row<Record> = Row::new("app");
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");

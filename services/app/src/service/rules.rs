@@ -4,8 +4,8 @@
 //! which is also used to find files, so that every encoding of a path gets the same headers.
 
 use crate::api::Layout;
+use guest::http::Header;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use service_support_guest::http::Header;
 
 /// On the origin that apps share with the API and the console, only these headers from `app.toml` are sent.
 const ON_SHARED_ORIGIN: [&str; 3] = ["cache-control", "x-frame-options", "x-robots-tag"];

@@ -2,13 +2,13 @@
 
 use super::rows::*;
 use crate::api::*;
+use guest::deployments::uploads::{self, UPLOADS, Uploads};
+use guest::deployments::{BUILD_LOG, CONTENT, Deployed, seal_settings};
+use guest::logs;
+use guest::site::BYTES_MAX;
 use sdk::Retry;
 use sdk::blob::Blob;
 use sdk::prelude::*;
-use service_support_guest::deployments::uploads::{self, UPLOADS, Uploads};
-use service_support_guest::deployments::{BUILD_LOG, CONTENT, Deployed, seal_settings};
-use service_support_guest::logs;
-use service_support_guest::site::BYTES_MAX;
 use std::time::Duration;
 
 const UPLOAD: Uploads<SweepRequest> =

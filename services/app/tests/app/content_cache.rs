@@ -4,8 +4,8 @@ use super::*;
 use futures::FutureExt;
 use futures::executor::block_on;
 use futures::future::join_all;
-use service_support_memory::ContentCache;
-use service_support_memory::testing::Recorder;
+use sdk::memory::ContentCache;
+use sdk::memory::testing::Recorder;
 
 /// The queries of a request that reads no content, and of one that does.
 const HIT: &[&str] = &["LoadFile"];

@@ -1,11 +1,11 @@
 //! Tests of custom domains, with a fake DNS resolver. `tests/peers/test_acme.py` tests real nodes.
 
 use super::*;
+use guest::site::NodeHosts;
 use hickory_proto::op::Message;
 use hickory_proto::rr::rdata::TXT;
 use hickory_proto::rr::{RData, Record};
 use sdk::Result;
-use service_support_guest::site::NodeHosts;
 use service_support_network::scripted::{Action, Reaction, Scripted};
 
 /// Replaces all TXT records. Each is a domain and a value.

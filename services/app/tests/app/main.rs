@@ -6,14 +6,14 @@ mod domains;
 mod retries;
 mod sites;
 
+use guest::deployments::BUILD_LOG;
+use guest::engine::Failure;
+use guest::gateway::Context;
+use guest::http::{Header, HttpRequest, HttpResponse};
+use guest::testing::{FakeGateway, engine, responded};
 use sdk::fetch::Fetched;
 use sdk::{Bytes, Sandbox};
 use service_app::*;
-use service_support_guest::deployments::BUILD_LOG;
-use service_support_guest::engine::Failure;
-use service_support_guest::gateway::Context;
-use service_support_guest::http::{Header, HttpRequest, HttpResponse};
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::sync::Arc;
 use std::time::Duration;
 

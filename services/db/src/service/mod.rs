@@ -16,12 +16,12 @@ pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
+use guest::rates;
 use handlers::{get, groups, indexes, live_page, near, reads, rules, search, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
-use service_support_guest::rates;
 use table::{directory, head, history, jump, part};
 use write::commit;
 

@@ -1,18 +1,18 @@
 //! The requests and responses of the internal endpoints.
 
 use super::{Func, TEXT, TOPIC, VERSION};
+use guest::code::{Code, OFFSET};
+use guest::gateway::Context;
+use guest::http::ID;
+use guest::logs::{LINES, NUMBER};
+use guest::settings::{Settings, WORD};
 use service_event::trigger::TriggerSettings;
-use service_support_guest::code::{Code, OFFSET};
-use service_support_guest::gateway::Context;
-use service_support_guest::http::ID;
-use service_support_guest::logs::{LINES, NUMBER};
-use service_support_guest::settings::{Settings, WORD};
 use wire::limits::Bound;
 use wire::{Rfc3339, api_types};
 
 const WHY: Bound = Bound::bytes(0, 32 << 10);
 
-service_support_guest::deployment_requests!();
+guest::deployment_requests!();
 
 api_types! {
     /// Gives a function the public id that was claimed for it after an import.

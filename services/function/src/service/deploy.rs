@@ -5,18 +5,18 @@ use super::{ids, invoke, repo};
 use crate::api::*;
 use base64::Engine as _;
 use futures::FutureExt;
+use guest::code::digest;
+use guest::deployments::{Deployed, checked_region, is_retry, or};
+use guest::directory::{check_name, normal};
+use guest::engine::Language;
+use guest::gateway::Context;
+use guest::run::Guest;
+use guest::settings::{Settings, language, scopes_for};
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_event::trigger::TriggerSettings;
 use service_support_common::inner;
-use service_support_guest::code::digest;
-use service_support_guest::deployments::{Deployed, checked_region, is_retry, or};
-use service_support_guest::directory::{check_name, normal};
-use service_support_guest::engine::Language;
-use service_support_guest::gateway::Context;
-use service_support_guest::run::Guest;
-use service_support_guest::settings::{Settings, language, scopes_for};
 
 /// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";

@@ -3,13 +3,13 @@
 
 use super::invoke;
 use crate::api::*;
+use guest::directory::normal;
+use guest::effects::Effects;
+use guest::http::user_header;
+use guest::limit::Client;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::directory::normal;
-use service_support_guest::effects::Effects;
-use service_support_guest::http::user_header;
-use service_support_guest::limit::Client;
 use std::sync::Arc;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {

@@ -2,15 +2,15 @@
 
 use super::invoke::{self, Functions};
 use crate::api::*;
+use guest::effects::Effects;
+use guest::endpoint::{Contract, PROJECT_PREFIX};
+use guest::gateway::{Context, Invoker};
+use guest::http::{HttpRequest, HttpResponse};
+use guest::limit::{self, Client, Usage};
+use guest::replies::{Retriable, id_for_worker};
 use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::effects::Effects;
-use service_support_guest::endpoint::{Contract, PROJECT_PREFIX};
-use service_support_guest::gateway::{Context, Invoker};
-use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::limit::{self, Client, Usage};
-use service_support_guest::replies::{Retriable, id_for_worker};
 use std::sync::Arc;
 
 /// One call of an endpoint.

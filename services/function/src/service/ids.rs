@@ -1,12 +1,12 @@
 //! The endpoints that manage public ids. A public id names a function in its URL, and is unique across accounts.
 
 use crate::api::*;
+use guest::deployments::ID;
+use guest::directory::{self, Claimed, check_name, normal};
+use guest::http::Owned;
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
-use service_support_guest::deployments::ID;
-use service_support_guest::directory::{self, Claimed, check_name, normal};
-use service_support_guest::http::Owned;
 
 /// The route of public URLs. The HTTP server has its own handler for it, because a function takes any method and sets
 /// its own headers.

@@ -3,19 +3,19 @@
 use crate::api::*;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use guest::directory::normal;
+use guest::effects::Effects;
+use guest::endpoint::PROJECT_PREFIX;
+use guest::gateway::{Context, Invoker};
+use guest::http::{HttpRequest, HttpResponse, Serve};
+use guest::limit::{self, Client, Usage};
+use guest::replies::{GuestService, Retriable};
+use guest::run::{Guest, hide_details};
+use guest::visit::{PublicService, Visitor};
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_event::changes;
 use service_support_common::inner;
-use service_support_guest::directory::normal;
-use service_support_guest::effects::Effects;
-use service_support_guest::endpoint::PROJECT_PREFIX;
-use service_support_guest::gateway::{Context, Invoker};
-use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
-use service_support_guest::limit::{self, Client, Usage};
-use service_support_guest::replies::{GuestService, Retriable};
-use service_support_guest::run::{Guest, hide_details};
-use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
 use wire::endpoint::property::Property;
 

@@ -13,15 +13,15 @@ mod triggers;
 mod versions;
 
 use crate::api::*;
+use guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
+use guest::directory::REGIONS;
+use guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
+use guest::{limit, replies, visit};
 use rows::{FUNCTION, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
 use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
-use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
-use service_support_guest::directory::REGIONS;
-use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
-use service_support_guest::{limit, replies, visit};
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,

@@ -2,16 +2,16 @@
 
 use super::rows::*;
 use crate::api::*;
+use guest::code::{Code, Piece};
+use guest::deployments::uploads::UPLOADS;
+use guest::deployments::{CONTENT, Deployed, LOG, open_settings};
+use guest::directory::{REGIONS, normal};
+use guest::engine::Language;
+use guest::logs::{self, LogLines};
+use guest::settings::language;
 use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
-use service_support_guest::code::{Code, Piece};
-use service_support_guest::deployments::uploads::UPLOADS;
-use service_support_guest::deployments::{CONTENT, Deployed, LOG, open_settings};
-use service_support_guest::directory::{REGIONS, normal};
-use service_support_guest::engine::Language;
-use service_support_guest::logs::{self, LogLines};
-use service_support_guest::settings::language;
 
 pub fn describe(view: &View, _: DescribeRequest) -> Result<DescribeResponse> {
     let (record, version) = Record::load(view, 0)?;

@@ -1,9 +1,9 @@
 //! Takes a function's code from a git repository.
 
 use crate::api::*;
+use guest::engine::Language;
+use guest::gateway::Context;
 use sdk::prelude::*;
-use service_support_guest::engine::Language;
-use service_support_guest::gateway::Context;
 use service_support_source::archive::{self, Files};
 use service_support_source::repo::{self, Repo};
 

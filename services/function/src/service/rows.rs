@@ -1,10 +1,10 @@
 //! The stored rows of a function.
 
 use crate::api::*;
+use guest::deployments::uploads::UPLOADS;
+use guest::deployments::{CONTENT, Deployed, Fields, open_settings};
 use sdk::blob::Blob;
 use sdk::prelude::*;
-use service_support_guest::deployments::uploads::UPLOADS;
-use service_support_guest::deployments::{CONTENT, Deployed, Fields, open_settings};
 
 pub static FUNCTION: Row<Record> = Row::new("function");
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");

@@ -6,9 +6,9 @@
 use super::invoke::label;
 use super::rows::Record;
 use crate::api::*;
+use guest::triggers::{EVENTS, is_running};
 use sdk::prelude::*;
 use service_event::trigger::{SubscribeRequest, TriggerSettings, UnsubscribeRequest};
-use service_support_guest::triggers::{EVENTS, is_running};
 
 impl Func {
     pub(super) fn trigger_settings(&self) -> TriggerSettings {

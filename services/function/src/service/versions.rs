@@ -3,11 +3,11 @@
 use super::rows::*;
 use super::{ids, subscription, triggers};
 use crate::api::*;
+use guest::code::CODE_BYTES_MAX;
+use guest::deployments::uploads::{self, Uploads};
+use guest::deployments::{Deployed, seal_settings};
 use sdk::Retry;
 use sdk::prelude::*;
-use service_support_guest::code::CODE_BYTES_MAX;
-use service_support_guest::deployments::uploads::{self, Uploads};
-use service_support_guest::deployments::{Deployed, seal_settings};
 use std::time::Duration;
 
 const UPLOAD: Uploads<SweepRequest> =

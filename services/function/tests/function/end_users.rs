@@ -1,8 +1,8 @@
 //! Tests of `Call` by two end users and an anonymous caller.
 
 use super::*;
+use guest::http::HttpResponse;
 use sdk::end_user::{EndUser, NOT_ALLOWED, SIGN_IN_REQUIRED};
-use service_support_guest::http::HttpResponse;
 
 fn user(id: &str) -> EndUser {
     EndUser::default().id(id.into())

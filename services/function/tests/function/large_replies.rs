@@ -2,7 +2,7 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
+use guest::gateway::{Gateway, GuestCall, SharedGateway};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The rows of 32 KiB that one reply takes.

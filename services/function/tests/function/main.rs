@@ -8,12 +8,12 @@ mod retries;
 mod stored_triggers;
 mod triggers;
 
+use guest::engine::{Failure, HostCall, Report};
+use guest::gateway::Context;
+use guest::testing::{FakeGateway, engine, responded};
 use sdk::{Bytes, JsonObject, Reason, Result, Sandbox};
 use serde_json::{Value, json};
 use service_function::*;
-use service_support_guest::engine::{Failure, HostCall, Report};
-use service_support_guest::gateway::Context;
-use service_support_guest::testing::{FakeGateway, engine, responded};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,7 +87,7 @@ fn log(sandbox: &Sandbox) -> String {
 /// Makes a request to the public URL of the id `hello`.
 fn visit(sandbox: &Sandbox, json: &str) -> Result<u16> {
     let owned = sandbox.call(ResolveRequest::default().id("hello".into()))?;
-    let request = service_support_guest::http::HttpRequest::post_json(String::new(), json.into());
+    let request = guest::http::HttpRequest::post_json(String::new(), json.into());
     let serve = ServeRequest::default().id("hello".into()).name(owned.name).request(request);
     Ok(sandbox.account(&owned.account).call(serve)?.status)
 }

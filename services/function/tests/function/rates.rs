@@ -1,8 +1,8 @@
 //! The syntax of limits, and their counts over time.
 
+use guest::rates::{Client, LIMIT_REACHED, LimitedService, Usage, check, count, declare};
 use sdk::Sandbox;
 use sdk::prelude::*;
-use service_support_guest::rates::{Client, LIMIT_REACHED, LimitedService, Usage, check, count, declare};
 use std::time::Duration;
 
 #[derive(Clone, Default)]

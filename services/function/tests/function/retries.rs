@@ -2,8 +2,8 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use service_support_guest::engine::{Engine, Host, Invocation, Program, SharedEngine};
-use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
+use guest::engine::{Engine, Host, Invocation, Program, SharedEngine};
+use guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
 use std::sync::atomic::{AtomicU32, Ordering};
 use wire::error::reasons::ID_REUSED;
 

@@ -3,10 +3,10 @@
 use super::groups::{letters, payments};
 use super::triggers::{Both, requests};
 use super::*;
+use guest::triggers::EVENTS;
 use sdk::{Key, Read, Request, Retry, Tx};
 use serde::{Deserialize, Serialize};
 use service_function::internals::FUNCTION;
-use service_support_guest::triggers::EVENTS;
 
 /// Gives a function the topic `orders` in that form.
 #[derive(Clone, Default, Serialize, Deserialize, schemars::JsonSchema)]

@@ -2,10 +2,10 @@
 
 use super::*;
 use futures::future::BoxFuture;
+use guest::gateway::{Gateway, GuestCall, SharedGateway};
+use guest::testing::FakeGateway;
 use service_event::PublishRequest;
 use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
-use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
-use service_support_guest::testing::FakeGateway;
 
 /// The `function` and `event` services, with the messages between them.
 pub struct Both {

@@ -3,10 +3,10 @@
 use super::edit::{Edit, check_inline};
 use crate::api::*;
 use sdk::blob::PIECE_BYTES;
+use sdk::memory::ContentCache;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
-use service_support_memory::ContentCache;
 use service_support_picture::{Format, Kind, WorkMemory};
 use std::sync::Arc;
 use std::time::Duration;

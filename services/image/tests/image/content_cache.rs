@@ -4,8 +4,8 @@ use super::*;
 use futures::FutureExt;
 use futures::executor::block_on;
 use futures::future::join_all;
-use service_support_memory::ContentCache;
-use service_support_memory::testing::{COMPUTE, Recorder};
+use sdk::memory::ContentCache;
+use sdk::memory::testing::{COMPUTE, Recorder};
 use std::sync::Arc;
 
 const RED: [u8; 4] = [255, 0, 0, 255];

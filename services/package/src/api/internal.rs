@@ -1,10 +1,10 @@
 //! The requests and responses of the internal endpoints.
 
 use super::{ActivateRequest, Declaration, Interface, PrepareRequest, ReadResponse, TIMEOUT, WORD, is_zero};
+use guest::gateway::Context;
+use guest::http::BODY_BYTES_MAX;
+use guest::settings::USUAL_TIME;
 use sdk::end_user::EndUser;
-use service_support_guest::gateway::Context;
-use service_support_guest::http::BODY_BYTES_MAX;
-use service_support_guest::settings::USUAL_TIME;
 use wire::api_types;
 use wire::limits::Bound;
 

@@ -15,9 +15,9 @@ pub(crate) use names::is_endpoint;
 pub use names::{Grant, check_name, main_function, project_of};
 pub use workers::*;
 
+use guest::gateway::Context;
+use guest::settings::TIME_MAX;
 use sdk::survey::Tally;
-use service_support_guest::gateway::Context;
-use service_support_guest::settings::TIME_MAX;
 use std::collections::BTreeMap;
 use std::ops::Not;
 use wire::limits::Bound;

@@ -1,8 +1,8 @@
 //! The syntax of installations' names and of grants.
 
 use super::{BAD_GRANT, BAD_NAME, MAIN_FUNCTION, grantable};
-use service_support_guest::directory;
-use service_support_guest::endpoint::PROJECT_PREFIX;
+use guest::directory;
+use guest::endpoint::PROJECT_PREFIX;
 use wire::Error;
 
 const NAME_BYTES_MAX: usize = 40;

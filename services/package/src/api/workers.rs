@@ -1,7 +1,7 @@
 //! The requests and responses with which workers serve the endpoints of an installation.
 
 use super::{NAME, WORD};
-use service_support_guest::http::BODY_BYTES_MAX;
+use guest::http::BODY_BYTES_MAX;
 use wire::limits::Bound;
 use wire::{JsonObject, Reason, api_types};
 

@@ -3,9 +3,9 @@
 use super::rows::{self, INSTALLATIONS, INTERFACES};
 use super::{compatibility, interface};
 use crate::api::*;
+use guest::settings::{SECRET_SCOPE, Settings};
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::settings::{SECRET_SCOPE, Settings};
 use wire::endpoint::encode;
 
 /// Every node that serves an account reads all its interfaces in one reply, and keeps them in memory.

@@ -1,10 +1,10 @@
 //! Checks that an interface is valid.
 
 use crate::api::*;
+use guest::limit;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_db::json_schema::{Measure, Validator, unknown_keywords};
-use service_support_guest::limit;
 use std::collections::BTreeSet;
 
 const INTERFACE_BYTES_MAX: usize = 256 << 10;

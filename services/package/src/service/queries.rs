@@ -2,9 +2,9 @@
 
 use super::rows::{self, REVISION};
 use crate::api::*;
+use guest::settings::Settings;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::settings::Settings;
 
 pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     with_interface(view, rows::need(view, &req.name)?)

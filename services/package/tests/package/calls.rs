@@ -1,11 +1,11 @@
 //! Tests how an endpoint's request and refusal are read, and what is kept under the request id of its call.
 
 use super::*;
+use guest::endpoint::BUILT_IN_FIELDS;
+use guest::engine::{HostCall, Report};
+use guest::http::HttpResponse;
+use guest::testing::{engine, responded};
 use sdk::end_user::EndUser;
-use service_support_guest::endpoint::BUILT_IN_FIELDS;
-use service_support_guest::engine::{HostCall, Report};
-use service_support_guest::http::HttpResponse;
-use service_support_guest::testing::{engine, responded};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -3,11 +3,11 @@
 mod calls;
 mod compatibility;
 
+use guest::gateway::Context;
+use guest::testing::FakeGateway;
 use sdk::{Result, Sandbox};
 use serde_json::{Value, json};
 use service_package::*;
-use service_support_guest::gateway::Context;
-use service_support_guest::testing::FakeGateway;
 use std::sync::Arc;
 
 const NAME: &str = "meeting-rooms";

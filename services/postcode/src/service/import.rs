@@ -97,8 +97,7 @@ fn read_postcodes(path: &str, mut rows: Rows, names: &BTreeMap<String, String>, 
         let postcode = normalize(typed).ok_or_else(|| rows.fault(format!("{typed:?} is not a UK postcode")))?;
         let [country, region, district, ward] =
             areas.map(|area| name(rows.cell(area), names).map_err(|why| rows.fault(why)));
-        let [latitude, longitude] =
-            position.map(|column| coordinate(rows.cell(column)).map_err(|why| rows.fault(why)));
+        let [latitude, longitude] = position.map(|column| coordinate(rows.cell(column)).map_err(|why| rows.fault(why)));
         // The ONS gives a latitude of 99.999999 to a postcode without a position.
         let point = latitude?.zip(longitude?).filter(|(latitude, _)| latitude.abs() <= 90.0);
         pack.insert(&postcode, &Place(postcode.clone(), [country?, region?, district?, ward?], point));

@@ -14,7 +14,9 @@ pub fn decode<'a>(body: &'a [u8], content_type: &str) -> Cow<'a, str> {
     let declared = || {
         meta_elements(&body[..body.len().min(SNIFFED_BYTES)]).find_map(|element| match element.get("charset") {
             Some(label) => Encoding::for_label_no_replacement(label.as_bytes()),
-            None if element.get("http-equiv")?.eq_ignore_ascii_case("content-type") => named_in(element.get("content")?),
+            None if element.get("http-equiv")?.eq_ignore_ascii_case("content-type") => {
+                named_in(element.get("content")?)
+            }
             None => None,
         })
     };

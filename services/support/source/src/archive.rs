@@ -1,10 +1,10 @@
 //! Unpacks tar archives under limits.
 
 use flate2::read::MultiGzDecoder;
+use guest::site::{BAD_ARCHIVE, BYTES_MAX, FILES_MAX, PATH_BYTES_MAX};
+use sdk::memory::{Kind, WorkMemory};
 use sdk::{Cx, Error, Result};
 use serde::de::DeserializeOwned;
-use service_support_guest::site::{BAD_ARCHIVE, BYTES_MAX, FILES_MAX, PATH_BYTES_MAX};
-use service_support_memory::{Kind, WorkMemory};
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use tar::EntryType;

@@ -1,14 +1,14 @@
 //! Downloads the archive of a branch from a git host.
 
 use crate::archive::{self, Files};
+use guest::gateway::Context;
+use guest::settings::Settings;
+use guest::site::{BAD_ARCHIVE, BAD_REPO, BYTES_MAX, DOWNLOAD_FAILED};
 use sdk::fetch::{ANSWER_TOO_LARGE, ChosenBy, FetchOptions, Url};
 use sdk::provider::encode;
 use sdk::settings::Setting;
 use sdk::{Cx, Error, Fetch, Result, Service};
 use service_github::{TokenRequest, is_name};
-use service_support_guest::gateway::Context;
-use service_support_guest::settings::Settings;
-use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, BYTES_MAX, DOWNLOAD_FAILED};
 use std::time::Duration;
 
 static GITLAB: Setting =

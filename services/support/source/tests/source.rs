@@ -1,6 +1,6 @@
 //! Tests of the limits on archives.
 
-use service_support_guest::site::{BYTES_MAX, FILES_MAX};
+use guest::site::{BYTES_MAX, FILES_MAX};
 use service_support_source::archive::{unpack, without_top_folder};
 use std::io::Write;
 use tar::EntryType::{self, Directory, Fifo, Link, Regular, Symlink, XGlobalHeader};

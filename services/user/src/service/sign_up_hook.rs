@@ -2,12 +2,12 @@
 
 use super::keys;
 use crate::api::*;
+use guest::endpoint::BUILT_IN_FIELDS;
+use guest::gateway::{FOR_VISITOR, GuestCall, SharedGateway};
+use guest::reasons::UNSAFE_RETRY;
 use sdk::prelude::*;
 use sdk::trace::{self, Subject};
 use serde_json::{Value, json};
-use service_support_guest::endpoint::BUILT_IN_FIELDS;
-use service_support_guest::gateway::{FOR_VISITOR, GuestCall, SharedGateway};
-use service_support_guest::reasons::UNSAFE_RETRY;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::Outcome;

@@ -1,8 +1,8 @@
 //! The options `before_sign_up` and `topic`.
 
 use super::*;
+use guest::gateway::{Gateway, GuestCall, SharedGateway};
 use serde_json::{Value, json};
-use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 

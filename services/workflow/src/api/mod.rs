@@ -3,6 +3,7 @@
 mod internal;
 mod recovery;
 
+pub use guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 pub use internal::*;
 pub use recovery::*;
 pub use service_actor::INBOX_FULL;
@@ -11,11 +12,10 @@ pub use service_actor::runs::{
     PinnedVersion, Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
 };
 pub use service_event::trigger::BAD_TRIGGER;
-pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
+use guest::gateway::Context;
+use guest::settings::{ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES};
 use service_event::trigger::{ATTEMPTS, BACKOFF, GROUP_KEY};
-use service_support_guest::gateway::Context;
-use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Json, Reason, Rfc3339, api_types, endpoints};

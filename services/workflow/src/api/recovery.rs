@@ -1,7 +1,7 @@
 //! The requests and responses that retry runs and change their versions.
 
 use super::{ANY_ID, CURSOR, ID, NAME, NAME_PATTERN, PAGE, PinnedVersion, VERSION};
-use service_support_guest::gateway::Context;
+use guest::gateway::Context;
 use wire::api_types;
 use wire::limits::Bound;
 

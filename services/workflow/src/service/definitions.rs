@@ -3,13 +3,13 @@
 use super::runs::{call_actor, fresh};
 use super::{subscription, versions};
 use crate::api::*;
+use guest::deployments::is_retry;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_actor::runs::{self, workflow_entity, workflow_name};
 use service_actor::{self as actor, Class};
 use service_event::trigger::TriggerSettings;
 use service_support_common::inner::{self, as_own};
-use service_support_guest::deployments::is_retry;
 
 /// The scope that a caller needs to change a workflow that has a topic, because the workflow's runs receive the topic's
 /// events.

@@ -1,9 +1,9 @@
 //! The examples of the `workflow` service. They run in this order.
 
 use crate::api::*;
+use guest::code::digest;
 use sdk::{Json, Service, Time};
 use serde_json::json;
-use service_support_guest::code::digest;
 
 pub const REVIEW: &str = "export const review = workflow(async (flow, { title }) => { \
     if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })";

@@ -1,15 +1,15 @@
 //! The handlers for runs. Each passes its request on to the run's actor.
 
 use crate::api::*;
+use guest::code::digest;
+use guest::directory::normal;
+use guest::gateway::Context;
 use sdk::prelude::*;
 use service_actor::LoadRequest;
 use service_actor::runs::{
     CallRunRequest, Remedies, RunReply, RunsRequest, ShowRunRequest, run_entity, workflow_entity,
 };
 use service_support_common::inner;
-use service_support_guest::code::digest;
-use service_support_guest::directory::normal;
-use service_support_guest::gateway::Context;
 
 const STATUSES: [&str; 4] = ["running", "completed", "failed", "cancelled"];
 /// How many runs `RetryAll` replays at a time.

@@ -3,10 +3,10 @@
 //! A workflow that format 5 or 6 has stored has its own position. It hands that to its group at the first opportunity.
 
 use crate::api::*;
+use guest::triggers::{EVENTS, is_running};
 use sdk::prelude::*;
 use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
 use service_event::{LagRequest, WORKFLOW_WATCHER};
-use service_support_guest::triggers::{EVENTS, is_running};
 
 /// Returns the name by which the `event` service knows a workflow.
 pub fn consumer(name: &str) -> String {

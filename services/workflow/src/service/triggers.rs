@@ -5,6 +5,9 @@
 
 use super::{runs, subscription};
 use crate::api::*;
+use guest::gateway::{Context, Invoker};
+use guest::logs;
+use guest::triggers::*;
 use sdk::Retry;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
@@ -14,9 +17,6 @@ use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
 use service_event::trigger::{Delivery, SettleRequest, peek};
 use service_event::{TopicEvent, WORKFLOW_WATCHER};
-use service_support_guest::gateway::{Context, Invoker};
-use service_support_guest::logs;
-use service_support_guest::triggers::*;
 use std::time::Duration;
 
 pub static TRIGGERS: Row<Triggers> = Row::new("triggers");

@@ -2,8 +2,8 @@
 
 use super::*;
 use futures::future::BoxFuture;
-use service_support_guest::engine::{Engine, Failure, Host, Invocation, Program, Report, STEP_MISSED};
-use service_support_guest::testing::responded;
+use guest::engine::{Engine, Failure, Host, Invocation, Program, Report, STEP_MISSED};
+use guest::testing::responded;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

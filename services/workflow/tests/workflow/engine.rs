@@ -7,11 +7,11 @@
 //! error. An input with `stages` replaces the script.
 
 use futures::future::BoxFuture;
+use guest::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report};
+use guest::gateway::{Gateway, GuestCall};
+use guest::testing::{FakeGateway, responded};
 use sdk::{Error, Result};
 use serde_json::{Value, json};
-use service_support_guest::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report};
-use service_support_guest::gateway::{Gateway, GuestCall};
-use service_support_guest::testing::{FakeGateway, responded};
 use service_workflow::internals::examples::REVIEW;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};

@@ -15,10 +15,10 @@ mod versions;
 mod withheld;
 
 use engine::World;
+use guest::engine::SharedEngine;
+use guest::gateway::{Context, SharedGateway};
 use sdk::{Error, Json, Reason, Result, Sandbox};
 use serde_json::{Value, json};
-use service_support_guest::engine::SharedEngine;
-use service_support_guest::gateway::{Context, SharedGateway};
 use service_workflow::service;
 use service_workflow::*;
 use std::sync::Arc;

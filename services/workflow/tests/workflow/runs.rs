@@ -1,7 +1,7 @@
 //! Starting, signalling, cancelling and expiring runs.
 
 use super::*;
-use service_support_guest::engine::Failure;
+use guest::engine::Failure;
 
 #[test]
 fn a_run_starts_once_and_is_kept_for_30_days_after_it_has_finished() {

@@ -1,7 +1,7 @@
 //! Tests the concurrency of workflows, large results and long time limits.
 
 use super::*;
-use service_support_guest::engine::Failure;
+use guest::engine::Failure;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 #[derive(Default)]

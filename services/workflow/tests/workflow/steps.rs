@@ -1,7 +1,7 @@
 //! Tests of attempts, retries, interruptions, deploys during a run, and limits.
 
 use super::*;
-use service_support_guest::engine::{Failure, MEMORY_IN_USE};
+use guest::engine::{Failure, MEMORY_IN_USE};
 
 const LEASE: Duration = Duration::from_secs(10);
 

@@ -6,9 +6,9 @@
 
 use super::snapshot::{Changes, Snapshot};
 use crate::lock;
+use guest::engine::Invocation;
 use lru::LruCache;
 use serde::Deserialize;
-use service_support_guest::engine::Invocation;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
 

@@ -6,8 +6,8 @@ use super::session::{Next, Returned, State};
 use super::vm::{MODULE, UNDEFINED, Vm};
 use super::{modules, web};
 use crate::child::upload;
+use guest::engine::{Failure, STEP_MISSED};
 use serde_json::{from_slice, to_string};
-use service_support_guest::engine::{Failure, STEP_MISSED};
 use wasmtime::{AsContextMut, Caller, Linker, Result, bail, format_err};
 
 /// The operations whose result depends only on their arguments, earlier operations or the environment variables. If a

@@ -4,7 +4,7 @@
 //! that [`prelude::source`] knows.
 
 use super::prelude;
-use service_support_guest::code::IMPORTABLE;
+use guest::code::IMPORTABLE;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 

@@ -2,7 +2,7 @@
 
 use crate::child::tape::{Key, Tape};
 use crate::protocol::{Reply, Request};
-use service_support_guest::engine::{HostCall, StreamCall};
+use guest::engine::{HostCall, StreamCall};
 use std::collections::{BTreeMap, VecDeque};
 
 #[derive(Default)]

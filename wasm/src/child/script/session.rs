@@ -5,8 +5,8 @@ use super::exports::{Exports, Value};
 use super::requests::Requests;
 use super::source_map::SourceMap;
 use crate::child::wasi::Core;
-use service_support_guest::engine::Invocation;
-use service_support_guest::http::HttpResponse;
+use guest::engine::Invocation;
+use guest::http::HttpResponse;
 use std::sync::Arc;
 
 pub type State = Core<Session>;

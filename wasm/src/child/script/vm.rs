@@ -3,7 +3,7 @@
 use super::exports::{Exports, Span, Value};
 use super::session::State;
 use crate::child::wasi::Memory;
-use service_support_guest::engine::Failure;
+use guest::engine::Failure;
 use std::sync::Arc;
 use wasmtime::{Result, StoreContextMut, ensure, format_err};
 

@@ -181,7 +181,11 @@ impl Source {
         Ok(())
     }
 
-    fn each_object(&self, text: &mut Text, mut visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
+    fn each_object(
+        &self,
+        text: &mut Text,
+        mut visit: impl FnMut(u64, Item) -> Result<(), String>,
+    ) -> Result<(), String> {
         let is_lines = self.args.format == Some(FileFormat::Jsonl);
         let may_be_wrapper = !is_lines && text.skip_space()? == Some(b'{');
         let (mut rows, mut recipe) = (0u64, None);

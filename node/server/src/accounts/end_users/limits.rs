@@ -3,8 +3,8 @@
 
 use crate::accounts::lock;
 use crate::accounts::refusals::too_many;
+use guest::limit::network;
 use sdk::settings::{Setting, Settings};
-use service_support_guest::limit::network;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};

@@ -1,9 +1,9 @@
 //! Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
 
 use actors::call_id::CallId;
+use guest::reasons::GUESSABLE_KEY;
+use guest::replies::is_unguessable;
 use sdk::EndUser;
-use service_support_guest::reasons::GUESSABLE_KEY;
-use service_support_guest::replies::is_unguessable;
 use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};

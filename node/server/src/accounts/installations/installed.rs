@@ -3,10 +3,10 @@
 use crate::accounts::ask_as;
 use actors::call::Dispatch;
 use actors::holds::Hold;
+use guest::gateway::NOT_GRANTED;
 use sdk::fetch::Host;
 use serde_json::Value;
 use service_package::{ACTIVE, ERASING, Interface, REMOVED, ReadResponse, Snapshot, SnapshotRequest};
-use service_support_guest::gateway::NOT_GRANTED;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;

@@ -23,7 +23,7 @@ impl Https {
     /// Returns the answer to an ACME challenge or a redirect to HTTPS, or `None` if the request is routed as usual.
     pub(super) async fn intercept(&self, ingress: &IngressState, parts: &Parts) -> Option<Response> {
         let (host, path) = (public::host_name(parts), parts.uri.path());
-        if matches!(path, "/healthz" | "/readyz") || !service_support_guest::site::is_domain(&host) {
+        if matches!(path, "/healthz" | "/readyz") || !guest::site::is_domain(&host) {
             return None;
         }
         // Wait for the custom domains to load. A starting node would otherwise show the console to an app's visitors.

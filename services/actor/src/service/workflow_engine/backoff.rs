@@ -1,8 +1,8 @@
 //! How often a failed step is retried, and how long it waits for its next attempt.
 
 use super::journal::*;
+use guest::retries::is_refusal;
 use sdk::prelude::*;
-use service_support_guest::retries::is_refusal;
 use std::time::Duration;
 
 /// The most retries that a step can ask for.

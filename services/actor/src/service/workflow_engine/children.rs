@@ -8,9 +8,9 @@ use super::journal::*;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Message};
 use crate::service::rows::{NESTING_MAX, is_too_deep};
+use guest::code::digest;
 use sdk::prelude::*;
 use serde_json::json;
-use service_support_guest::code::digest;
 
 pub(super) const START: &str = "start_child";
 pub(super) const ENDED: &str = "child_ended";

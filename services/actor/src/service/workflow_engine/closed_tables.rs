@@ -5,9 +5,9 @@
 use crate::api::Loaded;
 use crate::service::load;
 use futures::future::join_all;
+use guest::gateway::GuestCall;
 use sdk::prelude::*;
 use serde_json::{Value, json};
-use service_support_guest::gateway::GuestCall;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

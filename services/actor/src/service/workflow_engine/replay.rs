@@ -12,10 +12,10 @@ use crate::api::runs::*;
 use crate::api::{BAD_ENV, Loaded};
 use crate::service::rows::{NESTING_MAX, is_too_deep};
 use crate::service::script;
+use guest::code::digest;
+use guest::engine::{Failure, Report};
 use sdk::prelude::*;
 use serde_json::{Value, json};
-use service_support_guest::code::digest;
-use service_support_guest::engine::{Failure, Report};
 use std::time::Duration;
 
 /// The maximum length of a step's name, including the number that is appended to distinguish repeated sleeps and waits.

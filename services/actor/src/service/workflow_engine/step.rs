@@ -16,17 +16,17 @@ use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
 use crate::service::{classes, inbox, script, spans};
 use futures::FutureExt;
+use guest::code::digest;
+use guest::effects::Effects;
+use guest::gateway::{Context, Invoker};
+use guest::http::{HttpRequest, HttpResponse};
+use guest::reasons::{STEP_NOT_REACHED, TIME_LIMIT, TOO_BUSY};
+use guest::replies::{self, GuestService, Retriable};
+use guest::run::Guest;
 use sdk::prelude::*;
 use sdk::trace;
 use sdk::{JobState, Retry};
 use serde_json::json;
-use service_support_guest::code::digest;
-use service_support_guest::effects::Effects;
-use service_support_guest::gateway::{Context, Invoker};
-use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::reasons::{STEP_NOT_REACHED, TIME_LIMIT, TOO_BUSY};
-use service_support_guest::replies::{self, GuestService, Retriable};
-use service_support_guest::run::Guest;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -282,7 +282,7 @@ async fn execute(
             failed(StepError { reason: error.reason.into(), ..StepError::unknown(why) })
         }
         Err(error) => {
-            let is_final = service_support_guest::retries::is_final(&error);
+            let is_final = guest::retries::is_final(&error);
             failed(StepError { reason: error.reason.into(), is_final, ..StepError::unknown(error.detail) })
         }
     };

@@ -1,8 +1,8 @@
 //! Problems that do not fail a run, such as failures that nothing awaits. They are logged, and shown in its status.
 
 use super::journal::{Details, Journal, Kind, Status, StepStatus};
+use guest::http::HttpResponse;
 use sdk::prelude::*;
-use service_support_guest::http::HttpResponse;
 use std::collections::BTreeSet;
 
 /// These limits fit the room that is left in a run's state, and in a row beside its result.

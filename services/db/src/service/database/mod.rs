@@ -130,7 +130,7 @@ const TRANSACT_ERRORS: &[Reason] = &[
     RESTORING,
     MIGRATING,
     FULL,
-    service_support_guest::rates::LIMIT_REACHED,
+    guest::rates::LIMIT_REACHED,
     TRANSACTION_TOO_LARGE,
     LOOKUP_TOO_LARGE,
 ];

@@ -6,9 +6,9 @@
 use super::schema::Schema;
 use super::schema_syntax::bad;
 use crate::api::inner::Reader;
+use guest::rates::{self as limits, Client, Usage};
 use sdk::prelude::*;
 use serde_json::Value;
-use service_support_guest::rates::{self as limits, Client, Usage};
 use std::collections::BTreeMap;
 
 #[derive(Default, Deserialize)]

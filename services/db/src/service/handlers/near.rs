@@ -8,6 +8,7 @@ use crate::service::record::field;
 use crate::service::table::kind::Kind;
 use crate::service::unparsed::bodies::SearchPage;
 use crate::service::vector::values;
+use guest::rates::{self, Client, LimitedService, Usage};
 use sdk::EndUser;
 use sdk::prelude::*;
 use sdk::provider::PROVIDER_FAILED;
@@ -15,7 +16,6 @@ use sdk::trace::{self, Subject};
 use serde_json::Value;
 use service_ai::{EmbedRequest, TOO_LONG};
 use service_support_common::inner::call;
-use service_support_guest::rates::{self, Client, LimitedService, Usage};
 
 /// Names this service for the command that counts end users' searches.
 #[derive(Clone, Default)]

@@ -4,8 +4,8 @@
 //! therefore starts with a part. If it needs more, it waits for its whole limit and runs again. A query changes nothing,
 //! so it can also give up its memory to smaller work.
 
+use sdk::memory::{Kind, Reservation, WorkMemory};
 use sdk::prelude::*;
-use service_support_memory::{Kind, Reservation, WorkMemory};
 use service_support_sql::Session;
 use std::future::poll_fn;
 use std::pin::pin;

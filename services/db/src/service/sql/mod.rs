@@ -6,9 +6,9 @@ mod memory;
 
 use crate::api::{inner::*, *};
 use memory::{Extent, QueryMemory};
+use sdk::memory::no_memory;
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
-use service_support_memory::no_memory;
 use service_support_sql::{self as engine, Answer, Batch, Query, Session, SqlEngine};
 use std::time::Duration;
 

@@ -2,10 +2,10 @@
 
 use super::vectors::{found, near, pass_seconds, status};
 use super::*;
+use guest::rates::LIMIT_REACHED;
 use sdk::provider::{ALLOWANCE_USED, PROVIDER_FAILED, PROVIDER_LIMITED};
 use sdk::{Cx, Error, Service};
 use service_ai::{EmbedRequest, EmbedResponse, TOO_LONG};
-use service_support_guest::rates::LIMIT_REACHED;
 use std::cell::RefCell;
 use std::time::Duration;
 

@@ -3,10 +3,10 @@
 use crate::api::*;
 use crate::service::contract::Compiled;
 use crate::service::nulls;
+use guest::http::HttpResponse;
+use guest::reasons::FAILED;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
-use service_support_guest::http::HttpResponse;
-use service_support_guest::reasons::FAILED;
 
 /// A script's refusals have the same limits.
 const DETAIL_CHARS_MAX: usize = 1000;

@@ -5,8 +5,8 @@ use super::link::{Conversation, Message, Note};
 use super::pool::{SLOT_WAIT, Slot, Work, lost, within};
 use crate::api::*;
 use futures::future::{Either, select};
+use guest::http::HttpResponse;
 use sdk::prelude::*;
-use service_support_guest::http::HttpResponse;
 use std::pin::pin;
 use std::time::Duration;
 

@@ -16,8 +16,8 @@
 use crate::api::*;
 use futures::StreamExt;
 use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender, unbounded};
+use guest::http::HttpResponse;
 use sdk::prelude::*;
-use service_support_guest::http::HttpResponse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -4,7 +4,7 @@ use super::Orientation;
 use super::decode::{checked_header, oriented};
 use crate::TOO_LARGE;
 use sdk::Result;
-use service_support_memory::{Reservation, WorkMemory};
+use sdk::memory::{Reservation, WorkMemory};
 
 /// Bytes for each pixel of a [`crate::Picture`].
 const PICTURE: u64 = 4;

@@ -22,5 +22,5 @@ pub use metadata::strip_metadata;
 pub use pixels::*;
 pub use profile::Profile;
 #[doc(hidden)]
-pub use service_support_memory::Kind;
-pub use service_support_memory::WorkMemory;
+pub use sdk::memory::Kind;
+pub use sdk::memory::WorkMemory;

@@ -22,16 +22,14 @@ use crate::telemetry::Observed;
 use axum::body::Body;
 use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::Response;
+use guest::code::Piece;
+use guest::gateway::{Context, SERVICES};
+use guest::http::{ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, Owned, Resolve, Serve, Span, user_header};
+use guest::visit::{SIGNAL, VISIT, Visit};
 use owners::RecentOwners;
 use sdk::Service;
 use sdk::public::{ANYBODY, NO_SUCH_LINK};
 use serde::{Serialize, de::DeserializeOwned};
-use service_support_guest::code::Piece;
-use service_support_guest::gateway::{Context, SERVICES};
-use service_support_guest::http::{
-    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, Owned, Resolve, Serve, Span, user_header,
-};
-use service_support_guest::visit::{SIGNAL, VISIT, Visit};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -2,7 +2,7 @@
 //!
 //! An entry is only a hint. Each visit reads its guest, and is refused unless that guest still has the id.
 
-use service_support_guest::http::Owned;
+use guest::http::Owned;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

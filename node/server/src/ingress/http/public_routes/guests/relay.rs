@@ -1,4 +1,4 @@
-//! The server's side of [`service_support_guest::visit`]. It relays the response of a guest (a user's function or app)
+//! The server's side of [`guest::visit`]. It relays the response of a guest (a user's function or app)
 //! to the visitor, and the visitor's request body to the guest.
 //!
 //! When the guest reaches its time limit, its slot is freed whatever the visitor does. The output that it has written
@@ -14,10 +14,10 @@ use crate::request::IngressRequest;
 use actors::call::{Call, Dispatch};
 use axum::body::Body;
 use axum::http::request::Parts;
-use service_support_guest::http::HttpResponse;
-use service_support_guest::reasons::NOT_FOUND;
-use service_support_guest::settings::TIME_MAX;
-use service_support_guest::visit::{Part, Signal, Visit};
+use guest::http::HttpResponse;
+use guest::reasons::NOT_FOUND;
+use guest::settings::TIME_MAX;
+use guest::visit::{Part, Signal, Visit};
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -4,8 +4,8 @@ use super::{HOP_BY_HOP, Origin, sandboxing};
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
-use service_support_guest::http::{Header, HttpResponse};
-use service_support_guest::reasons::FAILED;
+use guest::http::{Header, HttpResponse};
+use guest::reasons::FAILED;
 use wire::Error;
 
 /// Headers with which code could affect other hosts, or instruct a proxy in front of the node.

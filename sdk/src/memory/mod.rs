@@ -18,8 +18,8 @@ pub use pool::Reservation;
 #[doc(hidden)]
 pub use {cache::ContentCache, pool::Pool, shares::Claim, shares::Kind};
 
+use crate::{Cx, Error, Result};
 use futures::future::{Either, select};
-use sdk::{Cx, Error, Result};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,8 @@
 //! Tests the pool's rules by example, and its invariants on seeded workloads.
 
-use crate::ledger::{Entry, Id, Ledger};
-use crate::shares::Usage;
-use crate::*;
+use super::ledger::{Entry, Id, Ledger};
+use super::shares::Usage;
+use super::*;
 use futures::FutureExt;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};

@@ -1,6 +1,6 @@
 //! Records who holds memory and who waits for it, and decides who gets it next. It has no clock and no lock.
 //!
-//! Requests are served in the order of their arrival, if they fit their [shares](crate::shares). Three rules keep
+//! Requests are served in the order of their arrival, if they fit their [shares](crate::memory::shares). Three rules keep
 //! that order from starving or deadlocking work:
 //!
 //! 1. Later work may overtake a waiting request only while it leaves room for that request. The request therefore fits
@@ -10,7 +10,7 @@
 //! 3. Of the work of one kind and depth, one at a time may exceed the shares of its account, and one those of the node,
 //!    to grow or to answer a guest. Guests that fill their share therefore finish in turn, instead of all waiting.
 
-use crate::shares::{Claim, Stage, Usage, fits};
+use super::shares::{Claim, Stage, Usage, fits};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

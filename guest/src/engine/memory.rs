@@ -1,9 +1,9 @@
 //! Connects an engine to the node's memory pool.
 
 use super::Lane;
-use service_support_memory::{Claim, Kind, Pool};
+use sdk::memory::{Claim, Kind, Pool};
 
-pub use service_support_memory::Reservation;
+pub use sdk::memory::Reservation;
 
 /// The pool from which a guest takes its memory.
 pub struct GuestMemory {

@@ -1,9 +1,9 @@
-//! Lets tasks wait for the memory that the [ledger](crate::ledger) grants.
+//! Lets tasks wait for the memory that the [ledger](crate::memory::ledger) grants.
 
-use crate::cache::ContentCache;
-use crate::ledger::{Id, Ledger};
-use crate::lock;
-use crate::shares::Claim;
+use super::cache::ContentCache;
+use super::ledger::{Id, Ledger};
+use super::lock;
+use super::shares::Claim;
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex};

@@ -1,11 +1,11 @@
-//! Lets the tests of a service see whether a request was answered from the [cache](crate::ContentCache).
+//! Lets the tests of a service see whether a request was answered from the [cache](crate::memory::ContentCache).
 
-use crate::lock;
+use super::lock;
+use crate::public::Links;
+use crate::runtime::{Caller, Run, Subscription, Work};
+use crate::{Cx, Endpoint, Request, Result, Sandbox, Service};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use sdk::public::Links;
-use sdk::runtime::{Caller, Run, Subscription, Work};
-use sdk::{Cx, Endpoint, Request, Result, Sandbox, Service};
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
 use std::task::Poll;

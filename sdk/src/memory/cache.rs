@@ -4,10 +4,10 @@
 //! invalidates it. The cache knows nothing about permissions. For each request, a service must first make a
 //! linearizable query that returns the current digest and says whether the visitor may see the content.
 
-use crate::{WorkMemory, lock};
+use super::{WorkMemory, lock};
+use crate::public::Served;
+use crate::{Cx, Result};
 use lru::LruCache;
-use sdk::public::Served;
-use sdk::{Cx, Result};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -189,10 +189,10 @@ impl Drop for Miss<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Claim, Kind, Pool, no_memory};
+    use crate::memory::{Claim, Kind, Pool, no_memory};
+    use crate::{Sandbox, Service};
     use futures::FutureExt;
     use futures::channel::oneshot;
-    use sdk::{Sandbox, Service};
 
     /// The content for which an entry of these tests counts as a little less than 10,000 bytes.
     const CONTENT_BYTES: usize = 9400;

@@ -3,8 +3,8 @@
 use super::{Caller, secret, workers};
 use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
+use guest::gateway::{Context, Invoker};
 use serde_json::json;
-use service_support_guest::gateway::{Context, Invoker};
 use std::time::{Duration, Instant};
 use wire::endpoint::encode;
 use wire::endpoint::property::Property;
