@@ -15,7 +15,7 @@ const RELEASE_FLAGS: &[&str] = &["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"]
 /// command. The release binary keeps its randomised address.
 const DEVELOPMENT_FLAGS: &[&str] = &["-no-pie"];
 
-/// Makes a static RocksDB call `node/cli/src/crc32c.rs` for its checksums. Every linker for Linux has this option.
+/// Makes a static RocksDB call `node/src/crc32c.rs` for its checksums. Every linker for Linux has this option.
 const FAST_CRC_FLAG: &str = "-Wl,--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

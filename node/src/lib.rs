@@ -13,6 +13,10 @@
 pub mod cli;
 #[cfg(test)]
 mod commit;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod crc32c;
+#[cfg(target_os = "macos")]
+mod full_sync;
 mod linked;
 pub mod start;
 

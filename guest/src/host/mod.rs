@@ -9,8 +9,10 @@ mod old_rows;
 use crate::built_in::{CACHE, DB, SECRET};
 use crate::effects::{Effects, Stop};
 use crate::endpoint::{check_fetch, is_safe, read_only};
-use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
-use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
+use crate::engine::{
+    Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX, STREAM_BYTES_MAX, StreamCall, StreamReply,
+    VISITOR_STREAM,
+};
 use crate::fetches::Fetches;
 use crate::gateway::{Context, GuestCall, Invoker};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};

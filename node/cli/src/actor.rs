@@ -1,14 +1,14 @@
 //! `commons actor …` deploys classes, and calls and inspects their actors.
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
 use crate::function::deploy::{self, Prepared, variable};
-use crate::function::{log_line, printable, rows, text};
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
-use crate::table;
+use crate::function::{log_line, rows};
 use clap::{Args, Subcommand};
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::{Format, printable, text};
+use node_command::spinner::Spinner;
+use node_command::{output, table};
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Bundles a script with the files and packages that it imports, using the project's esbuild.
 
-use crate::output;
 use guest::code::{CODE_BYTES_MAX, IMPORTABLE};
+use node_command::output;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 

@@ -1,15 +1,16 @@
 //! `commons call SERVICE ENDPOINT …` builds a JSON request from its arguments, sends it and prints the response.
 
 use super::args::Call;
-use super::connect::ConnectArgs;
-use super::failure::Failure;
 use super::fields::Author;
 use super::file_values::REQUEST_BYTES_MAX;
-use super::output::{self, Format};
-use super::spinner::Spinner;
-use super::{describe, fields, on_runtime, table};
+use super::{describe, fields, on_runtime};
 use clap::ValueEnum;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::Format;
+use node_command::spinner::Spinner;
+use node_command::{output, table};
 use sdk::describe::DescribedEndpoint;
 use serde_json::Value;
 use std::io::Read;
@@ -89,7 +90,7 @@ async fn find(call: &Call, target: &ConnectArgs) -> Result<(String, DescribedEnd
         async || match describe::endpoint(&describe::linked_for(&call.service), &call.service, &call.endpoint) {
             // The node may have an endpoint that this binary lacks.
             Err(unknown) if target.is_known() => {
-                let theirs = describe::of_node(target).await.map_err(|_| unknown)?;
+                let theirs = node_command::connect::services_of_node(target).await.map_err(|_| unknown)?;
                 describe::endpoint(&theirs, &call.service, &call.endpoint)
             }
             found => found,

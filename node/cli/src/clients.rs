@@ -3,9 +3,10 @@
 //! The binary holds the clients' sources and generators. Those of Python and JavaScript are written in that language,
 //! so they need Python or Node.js. The client covers the services of this binary, including your own.
 
-use crate::failure::Failure;
-use crate::{go_client, linked, output};
+use crate::go_client;
 use clap::{Args, ValueEnum};
+use node_command::failure::Failure;
+use node_command::{linked, output};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

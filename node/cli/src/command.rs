@@ -1,9 +1,9 @@
 //! The list of commands. clap prints their doc comments as the help text.
 
 use super::args::{Call, Describe, Dev, DutyArgs, Outcome, Parked, PlanArgs, Recover, Repair, Secret, Start, node};
-use super::connect::{ConnectArgs, Inside};
-use super::output::Format;
 use clap::{Parser, Subcommand};
+use node_command::connect::{ConnectArgs, Inside};
+use node_command::output::Format;
 
 const SHELLS: [&str; 5] = ["bash", "zsh", "fish", "elvish", "powershell"];
 
@@ -48,7 +48,7 @@ pub enum Command {
     #[command(flatten)]
     Project(super::project::Verb),
     /// Test a project in memory, under seeded faults
-    Test(super::fault_test::Test),
+    Test(super::test::Test),
     /// Write the Python, JavaScript or Go client to a folder
     Client(super::clients::Write),
     /// Deploy and call functions, and read their logs
@@ -116,9 +116,9 @@ pub enum Command {
     #[command(subcommand)]
     Secret(Secret),
     /// Write all of an account's data to a directory
-    Export(super::account_data::Export),
+    Export(node_restore::account_data::Export),
     /// Load an export into an empty account, on any cluster
-    Import(super::account_data::Import),
+    Import(node_restore::account_data::Import),
     /// Create, list, verify and prune backups of the whole cluster
     #[command(subcommand)]
     Backup(super::backups::Verb),

@@ -2,12 +2,13 @@
 //! services, endpoints, fields and contexts.
 
 use super::command::Cli;
-use super::context_file::Config;
-use super::failure::Failure;
-use super::{describe, output};
+use super::describe;
 use clap::{Arg, CommandFactory};
 use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
+use node_command::context_file::Config;
+use node_command::failure::Failure;
+use node_command::output;
 use sdk::describe::Described;
 
 /// The environment variable that the shell sets when it requests completions.
@@ -44,7 +45,7 @@ fn with_names(command: clap::Command) -> clap::Command {
 }
 
 fn service_names() -> Vec<CompletionCandidate> {
-    crate::linked::services().iter().map(|service| candidate(service.name(), service.summary())).collect()
+    node_command::linked::services().iter().map(|service| candidate(service.name(), service.summary())).collect()
 }
 
 fn endpoint_names() -> Vec<CompletionCandidate> {
@@ -67,7 +68,8 @@ fn context_names() -> Vec<CompletionCandidate> {
 /// command line as arguments.
 fn typed() -> Option<(Described, String)> {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-    let (mut words, all) = (words.skip_while(|word| word != "call" && word != "describe"), crate::linked::services());
+    let (mut words, all) =
+        (words.skip_while(|word| word != "call" && word != "describe"), node_command::linked::services());
     let service = words.find_map(|word| all.iter().find(|service| service.name() == word))?;
     Some((sdk::describe::describe(std::slice::from_ref(service)).pop()?, words.next().unwrap_or_default()))
 }

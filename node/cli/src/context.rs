@@ -1,12 +1,13 @@
 //! `commons context` manages contexts. A *context* is a cluster's address, token and CA certificate, saved under a name
 //! in a configuration file.
 
-use super::connect::ConnectArgs;
-use super::context_file::{Config, Context, path};
-use super::env::env;
-use super::failure::Failure;
-use super::output::{self, Format, show};
-use super::table::table;
+use node_command::connect::ConnectArgs;
+use node_command::context_file::{Config, Context, path};
+use node_command::env::env;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::table::table;
 use serde_json::json;
 use std::fs;
 use std::path::PathBuf;
@@ -41,7 +42,7 @@ pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failu
     let said = match verb {
         Verb::List => return list(&config, format),
         Verb::Set { name } => {
-            config.contexts.insert(name.clone(), Context::of(target.clone())?);
+            config.contexts.insert(name.clone(), context_of(target.clone())?);
             format!("saved context {name}; select it with --context {name} or `commons context use {name}`")
         }
         Verb::Use { name } => {
@@ -67,19 +68,17 @@ pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failu
     Ok(())
 }
 
-impl Context {
-    fn of(typed: ConnectArgs) -> Result<Context, Failure> {
-        // The context will be used from other working directories.
-        let absolute = |path: Option<PathBuf>| {
-            let found = |path: PathBuf| {
-                let absolute = fs::metadata(&path).and_then(|_| std::path::absolute(&path));
-                absolute.map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))
-            };
-            path.map(found).transpose()
+fn context_of(typed: ConnectArgs) -> Result<Context, Failure> {
+    // The context will be used from other working directories.
+    let absolute = |path: Option<PathBuf>| {
+        let found = |path: PathBuf| {
+            let absolute = fs::metadata(&path).and_then(|_| std::path::absolute(&path));
+            absolute.map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))
         };
-        let node = typed.node.ok_or_else(|| Failure::Usage("a context needs --node HOST:PORT".into()))?;
-        Ok(Context { node, token: typed.token, token_file: absolute(typed.token_file)?, ca: absolute(typed.ca)? })
-    }
+        path.map(found).transpose()
+    };
+    let node = typed.node.ok_or_else(|| Failure::Usage("a context needs --node HOST:PORT".into()))?;
+    Ok(Context { node, token: typed.token, token_file: absolute(typed.token_file)?, ca: absolute(typed.ca)? })
 }
 
 fn list(config: &Config, format: Format) -> Result<(), Failure> {

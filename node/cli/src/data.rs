@@ -1,14 +1,14 @@
 //! `commons data` adds, lists and removes the data sets that some services use to answer requests.
 
-use crate::connect::ConnectArgs;
 use crate::data_files::{DataFiles, file_name};
-use crate::failure::Failure;
-use crate::linked;
 use crate::operate::ask;
-use crate::output::{Format, show};
-use crate::table::wrapped;
 use client::Client;
 use indicatif::{HumanBytes, ProgressBar, ProgressFinish, ProgressStyle};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::linked;
+use node_command::output::{Format, show};
+use node_command::table::wrapped;
 use service_support_data::DataSet;
 use service_support_data::store::{
     BeginDataRequest, Block, CommitDataRequest, DataInfo, PutDataRequest, ReadDataRequest, RemoveDataRequest,
@@ -71,7 +71,11 @@ fn find(name: &str) -> Result<&'static DataSet, Failure> {
 }
 
 fn describe(DataInfo { summary, file, bytes, added, .. }: &DataInfo) -> String {
-    crate::output::one_line(&format!("{summary}, {}, from {file}, added {:.10}", HumanBytes(*bytes), added.to_string()))
+    node_command::output::one_line(&format!(
+        "{summary}, {}, from {file}, added {:.10}",
+        HumanBytes(*bytes),
+        added.to_string()
+    ))
 }
 
 fn progress(activity: &'static str, bytes: u64) -> ProgressBar {

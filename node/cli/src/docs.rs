@@ -1,7 +1,7 @@
 //! `commons docs` prints and searches the manual. It needs no node.
 
-use crate::failure::Failure;
-use crate::output;
+use node_command::failure::Failure;
+use node_command::output;
 use node_server::manual::{self, Page};
 use std::cmp::Reverse;
 

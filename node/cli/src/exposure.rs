@@ -1,6 +1,6 @@
 //! Tells the user what a scope or a grant exposes.
 
-use crate::linked;
+use node_command::linked;
 use node_server::accounts::risk::Risk;
 use node_server::accounts::{api, scopes_allow};
 use sdk::Service;

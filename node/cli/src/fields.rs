@@ -32,7 +32,7 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let clashes = |three: &[OsString]| {
         let name = three[2].to_str()?.strip_prefix("--")?.split('=').next()?;
-        let services = (OPTIONS.contains(&name) || SWITCHES.contains(&name)).then(crate::linked::services)?;
+        let services = (OPTIONS.contains(&name) || SWITCHES.contains(&name)).then(node_command::linked::services)?;
         let wanted = three[0].to_str()?.rsplit('.').next()?;
         let Some(service) = services.iter().find(|service| wanted.eq_ignore_ascii_case(service.name())) else {
             // The fields of an installation are not known yet.

@@ -3,7 +3,8 @@
 //! `--FIELD-file PATH` works for any field. A field of bytes also takes `--FIELD @PATH`, because base64 never starts with
 //! `@`. A text field does not: a script that passes a user's text must not be made to upload a file.
 
-use crate::{output, vcard_photos};
+use crate::vcard_photos;
+use node_command::output;
 use node_server::upload::field_value;
 use node_server::upload::vcard::is_vcard;
 use sdk::describe::{Field, field};

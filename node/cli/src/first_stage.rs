@@ -4,9 +4,9 @@
 //! the directory that it creates, opens no other, and the first node of the whole binary removes the mark.
 
 use crate::command::Command;
-use crate::failure::Failure;
 use crate::project::Verb;
 use actors::unbuilt;
+use node_command::failure::Failure;
 use std::path::Path;
 use std::{fs, io};
 

@@ -1,7 +1,8 @@
 //! Writes the Go client: the files of `client/go`, and a generated package for each service.
 
-use crate::failure::Failure;
-use crate::{go_types, linked};
+use crate::go_types;
+use node_command::failure::Failure;
+use node_command::linked;
 use serde_json::Value;
 use std::path::Path;
 use wire::endpoint::property::Property;

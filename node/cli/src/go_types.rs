@@ -180,7 +180,8 @@ mod tests {
 
     #[test]
     fn types_have_stable_names_and_keep_empty_values_that_would_widen_a_call() {
-        let document = sdk::describe::openapi::openapi(crate::linked::services(), "0");
+        crate::testing::link_services();
+        let document = sdk::describe::openapi::openapi(node_command::linked::services(), "0");
         let files = BTreeMap::from_iter(packages(&document, &|service, field| (service, field) == ("wallet", "id")));
         for (file, line) in [
             ("wallet/types.go", "\tID *string `json:\"id,omitempty\"`"),

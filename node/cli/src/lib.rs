@@ -3,7 +3,6 @@
 //! The exit code is 0 on success, 1 if the command failed or a service or the cluster returned an error, and 2 if the
 //! usage was wrong or no node could be reached.
 
-mod account_data;
 mod actor;
 mod app;
 mod args;
@@ -13,42 +12,31 @@ mod call;
 mod clients;
 mod command;
 mod complete;
-mod connect;
 mod context;
-mod context_file;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod crc32c;
 mod data;
 mod data_files;
 mod describe;
 pub mod dev;
 mod docs;
-mod env;
 mod exposure;
-mod failure;
-mod fault_test;
 mod fields;
 mod file_values;
 mod first_stage;
-#[cfg(target_os = "macos")]
-mod full_sync;
 mod function;
 mod go_client;
 mod go_types;
 mod help;
-mod linked;
-mod local_nodes;
+#[cfg(test)]
+mod hint_tests;
 mod logs;
 mod mail;
 mod node_config;
 mod operate;
 mod outcome;
-mod output;
 mod owner;
 mod project;
 mod records;
 mod recover;
-mod report;
 mod rotate;
 #[cfg(test)]
 mod secrecy_tests;
@@ -56,10 +44,8 @@ mod secret;
 mod serve;
 mod settings;
 mod signals;
-mod spinner;
 mod status;
-mod stops;
-mod table;
+mod test;
 #[cfg(test)]
 mod testing;
 mod upgrade;
@@ -67,12 +53,13 @@ mod vcard_photos;
 mod watch;
 mod workflow;
 
-pub use linked::Linked;
-pub use mail::Mail;
+pub use node_command::linked::{Linked, Mail};
 
 use clap::FromArgMatches;
 use command::{Cli, Command};
-use failure::Failure;
+use node_command::failure::Failure;
+use node_command::{connect, linked, output};
+use node_restore::account_data;
 use node_server::VERSION;
 use node_server::bootstrap::formats;
 use std::future::Future;
@@ -111,7 +98,7 @@ pub fn main(linked: Linked) -> ExitCode {
             on_runtime(describe::json_schema(&target, &asked.installation.unwrap_or_default()))
         }
         Command::Project(verb) => project::run(&target, verb, format),
-        Command::Test(asked) => fault_test::run(&asked, format),
+        Command::Test(asked) => test::run(&asked, format),
         Command::Client(asked) => clients::run(&asked),
         Command::Function(asked) => on_runtime(function::run(&target.inside(asked.installation), asked.verb, format)),
         Command::Actor(asked) => on_runtime(actor::run(&target.inside(asked.installation), asked.verb, format)),

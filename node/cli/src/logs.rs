@@ -1,7 +1,7 @@
 //! This module sets up logging. Logs go to stderr, because stdout is reserved for results.
 
 use super::args::LogFormat;
-use super::output;
+use node_command::output;
 use node_server::telemetry::Logs;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::prelude::*;

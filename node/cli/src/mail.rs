@@ -1,20 +1,11 @@
 //! This module defines the flags of `commons start` that choose how email is sent while no setting names a provider.
 
-use super::failure::Failure;
 use clap::{Args, ValueEnum};
+use node_command::failure::Failure;
+use node_command::linked::Mail;
 use std::path::PathBuf;
 
 const SENDGRID_URL: &str = "https://api.sendgrid.com/v3/mail/send";
-
-/// The mail provider that the flags choose. It has no `Debug`, because it may hold an API key.
-pub enum Mail {
-    /// Calls that would send a mail are refused.
-    None,
-    /// Mails are only stored, and `user.Outbox` lists them.
-    Outbox,
-    /// Mails are posted to SendGrid's API at `url`, with `from` as their sender.
-    SendGrid { url: String, key: String, from: String },
-}
 
 #[derive(Args)]
 pub struct MailFlags {

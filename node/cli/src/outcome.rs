@@ -1,10 +1,10 @@
 //! `commons outcome` shows what happened to the calls that were made with a request id (P6).
 
 use super::args::Outcome;
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output::{self, Format};
-use super::table;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::Format;
+use node_command::{output, table};
 use serde_json::json;
 
 pub async fn run(target: &ConnectArgs, asked: &Outcome, format: Format) -> Result<(), Failure> {

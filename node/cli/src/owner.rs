@@ -2,8 +2,8 @@
 
 use super::args::Secret;
 use super::command::Command;
-use super::failure::Failure;
-use super::output;
+use node_command::failure::Failure;
+use node_command::output;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

@@ -2,13 +2,14 @@
 //! result; [`node_server::recovery::lost_quorum`] does the work.
 
 use super::args::Recover;
-use super::failure::Failure;
-use super::spinner::Spinner;
-use super::table::columns;
-use super::{on_runtime, output};
+use super::on_runtime;
 use actors::system::losses::Loss;
 use cluster::runtime::SurvivingReplica;
 use cluster::trust::file;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::spinner::Spinner;
+use node_command::table::columns;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -32,7 +33,7 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
                 return Ok(());
             }
             let spinner = Spinner::start("building the new data directory");
-            let (done, losses) = plan.carry_out_for(crate::linked::services()).map_err(refused)?;
+            let (done, losses) = plan.carry_out_for(node_command::linked::services()).map_err(refused)?;
             drop(spinner);
             if !losses.is_empty() {
                 output::line(&damage(&losses));

@@ -1,8 +1,5 @@
 //! `commons secret rotate` asks a running cluster to change its secret, and reports the progress.
 
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output;
 use bytes::Bytes;
 use cluster::member::kind;
 use cluster::meta::request::{MetaRequest, MetaResponse};
@@ -11,6 +8,9 @@ use cluster::transport::{self, Me};
 use cluster::trust::file::{self, Secrets};
 use cluster::trust::rotation::{Begin, Phase, Rotation};
 use cluster::trust::{KeyId, Keyring, Secret};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
 use node_server::bootstrap::{address, formats};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

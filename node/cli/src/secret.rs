@@ -2,11 +2,12 @@
 //! and the operator token.
 
 use super::args::{NodeDirectory, Secret};
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::{on_runtime, output, rotate};
+use super::{on_runtime, rotate};
 use cluster::trust::file::{self, FILE, FileError, Secrets};
 use cluster::trust::{Secret as ClusterSecret, TrustError};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
 use node_server::bootstrap::{cached_meta, secret_source};
 use std::io::Read;
 use std::time::Duration;

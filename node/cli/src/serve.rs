@@ -2,16 +2,18 @@
 //! development supervisor.
 
 use super::args::{Dev, Start};
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::spinner::Spinner;
-use super::{logs, node_config, output, signals};
+use super::{logs, node_config, signals};
 use crate::dev;
 use cluster::meta::Services;
 use cluster::trust::file as secrets;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::spinner::Spinner;
 use node_egress::Reach;
 use node_server::error::StartError;
-use node_server::ingress::{IngressState, http::tls};
+use node_server::ingress::IngressState;
+use node_server::ingress::http::tls;
 use node_server::recovery::remedy;
 use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
@@ -78,10 +80,10 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
         let mut options = start.node_flags.apply(options);
         signals::end_in_time(stop.clone(), options.shutdown_delay.unwrap_or(SHUTDOWN_DELAY));
-        options.engine = crate::linked::engine(&data);
+        options.engine = node_command::linked::engine(&data);
         options.secret_source = start.secret_source;
         (options.given_groups, options.given_replication) = (start.groups, start.replication);
-        options.sql_engine = crate::linked::sql_engine();
+        options.sql_engine = node_command::linked::sql_engine();
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {
@@ -97,7 +99,8 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             let advice = status["advice"].as_str();
             tracing::info!(%http, %listen, data = %data.display(), token, nodes, tolerates, advice, "ready");
         };
-        let ran = run_with(config, options, crate::linked::services_with_mail(mail), stop, Box::new(ready)).await;
+        let ran =
+            run_with(config, options, node_command::linked::services_with_mail(mail), stop, Box::new(ready)).await;
         // Dropping the stopper stops the node, so it is kept until here.
         drop(stopper);
         ran.map_err(|why| match why {
@@ -117,7 +120,7 @@ fn services(said: &[String]) -> Result<Services, Failure> {
 }
 
 fn service(said: &str) -> Result<String, Failure> {
-    let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
+    let known: Vec<&str> = node_command::linked::services().iter().map(|service| service.name()).collect();
     let name = said.trim().to_lowercase();
     if known.contains(&name.as_str()) {
         return Ok(name);

@@ -1,11 +1,12 @@
 //! `commons config` reads and changes the cluster's settings, and checks the providers that they name.
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{self, Format, show};
-use crate::table::wrapped;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::table::wrapped;
 use node_server::settings::api::{
     CheckProvidersRequest, SetSettingRequest, SettingInfo, SettingsRequest, UnsetSettingRequest,
 };
@@ -139,7 +140,7 @@ fn describe(setting: &SettingInfo) -> String {
         true => setting.kind.clone(),
         false => setting.choices.join(" | "),
     };
-    let description = crate::table::broken(&setting.description, 100).join("\n  ");
+    let description = node_command::table::broken(&setting.description, 100).join("\n  ");
     format!("{} = {}\n  {description}\n  Type: {kind}", output::bold(&setting.key), summary(setting))
 }
 

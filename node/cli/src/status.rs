@@ -1,10 +1,11 @@
 //! `commons status` shows the cluster as one node sees it. The text output is a summary, and `--output json` has every
 //! detail.
 
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output::{self, Format, by_severity};
-use super::table::{columns, plain, table};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, by_severity};
+use node_command::table::{columns, plain, table};
 use serde_json::Value;
 
 pub async fn run(target: &ConnectArgs, format: Format) -> Result<(), Failure> {

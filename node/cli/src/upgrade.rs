@@ -1,18 +1,17 @@
 //! `commons upgrade`, which shows what the migration of a cluster's data will change, or has changed.
 
-use crate::backups::origin::Origin;
-use crate::backups::scratch::{Scratch, until_signal};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
-use actors::system::migration::{DismissUpgradeReportRequest, ReviewUpgradeRequest, UpgradeReportRequest};
-use actors::system::migration::{UpgradeFinding, UpgradeReportResponse};
-use client::Client;
+use actors::system::migration::{DismissUpgradeReportRequest, ReviewUpgradeRequest};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_command::spinner::Spinner;
+use node_restore::origin::Origin;
+use node_restore::scratch::{Scratch, until_signal};
+use node_restore::upgrade_report::{self, describe, read_pages};
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::Instant;
-use wire::Request;
 
 #[derive(clap::Args)]
 pub struct Upgrade {
@@ -46,7 +45,7 @@ pub async fn run(target: &ConnectArgs, asked: &Upgrade, format: Format) -> Resul
     match &asked.action {
         Action::Check(asked) => until_signal(check(target, asked, format)).await,
         Action::Report => {
-            let findings = report(&target.connect().await?).await?;
+            let findings = upgrade_report::read(&target.connect().await?).await?;
             output::show(format, &json!({ "findings": findings }), |_| describe(&findings))
         }
         Action::Dismiss => {
@@ -64,7 +63,7 @@ async fn check(target: &ConnectArgs, asked: &Check, format: Format) -> Result<()
     let client = scratch.start().await?;
     let seconds = began.elapsed().as_secs_f64();
     let spinner = Spinner::start("checking the waiting work");
-    let mut findings = report(&client).await?;
+    let mut findings = upgrade_report::read(&client).await?;
     findings.extend(read_pages(&client, |cursor| ReviewUpgradeRequest { cursor }).await?);
     drop(spinner);
     output::show(format, &json!({ "findings": findings, "seconds": seconds }), |_| {
@@ -76,31 +75,4 @@ async fn check(target: &ConnectArgs, asked: &Check, format: Format) -> Result<()
             Err(Failure::Run(format!("the upgrade would close or stop something: {count} of these lines say what")))
         }
     }
-}
-
-pub async fn report(client: &Client) -> Result<Vec<UpgradeFinding>, Failure> {
-    read_pages(client, |cursor| UpgradeReportRequest { cursor, ..Default::default() }).await
-}
-
-async fn read_pages<R: Request<Response = UpgradeReportResponse, Kind = wire::endpoint::kind::Handler>>(
-    client: &Client,
-    request: impl Fn(String) -> R,
-) -> Result<Vec<UpgradeFinding>, Failure> {
-    let (mut findings, mut cursor) = (vec![], String::new());
-    loop {
-        let page = client.call(request(cursor)).await?;
-        findings.extend(page.findings);
-        if page.cursor.is_empty() {
-            return Ok(findings);
-        }
-        cursor = page.cursor;
-    }
-}
-
-/// Lists the findings by account, with those first that need an action.
-pub fn describe(findings: &[UpgradeFinding]) -> String {
-    let mut sorted: Vec<_> = findings.iter().collect();
-    sorted.sort_by_key(|finding| (&finding.account, !finding.needs_action(), &finding.text));
-    let lines: Vec<String> = sorted.iter().map(|finding| output::one_line(&finding.to_string())).collect();
-    if lines.is_empty() { "nothing is closed, stopped or changed".into() } else { lines.join("\n") }
 }

@@ -1,15 +1,15 @@
 //! `commons workflow …` deploys workflows, and starts, signals and inspects their runs.
 
 use crate::actor::{argument, items, script, words};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
 use crate::function::deploy::variable;
+use crate::function::rows;
 use crate::function::trigger::{DeadLetters, TriggerOptions};
-use crate::function::{printable, rows, text};
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
-use crate::table;
 use clap::{Args, Subcommand};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::{Format, printable, text};
+use node_command::spinner::Spinner;
+use node_command::{output, table};
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
 use std::path::PathBuf;

@@ -5,10 +5,8 @@ use crate::error::{Error, Result};
 use crate::model::migration::{self, Converted, Converter};
 use crate::tools::Tools;
 use futures::FutureExt;
-use futures::future::BoxFuture;
-use futures::future::ready;
-use guest::engine::SharedEngine;
-use guest::engine::{self, Host, HostCall, HostReply, Invocation, Limits, Program};
+use futures::future::{BoxFuture, ready};
+use guest::engine::{self, Host, HostCall, HostReply, Invocation, Limits, Program, SharedEngine};
 use guest::http::HttpRequest;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -16,8 +14,7 @@ use serde_json::Value;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::runtime::Runtime;
-use wire::Reason;
-use wire::exact;
+use wire::{Reason, exact};
 
 /// The limits for one page of records.
 const LIMITS: Limits = Limits {

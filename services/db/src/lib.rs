@@ -49,8 +49,8 @@ pub use service::service;
 #[cfg(feature = "implementation")]
 #[doc(hidden)]
 pub mod json_schema {
+    pub use super::service::database::schema::validator::*;
     pub use crate::service::database::unknown_keywords;
-    pub use crate::service::database::validator::*;
 }
 
 /// What the tests need of the implementation. It can change in any release.

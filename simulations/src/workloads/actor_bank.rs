@@ -16,7 +16,8 @@ use service_actor::*;
 use services::wallet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 const KEYS: [&str; 3] = ["ann", "bob", "cy"];

@@ -11,8 +11,9 @@ use guest::gateway::Context;
 use sdk::Json;
 use serde_json::json;
 use services::wallet;
-use services::workflow::{CancelRequest, RetryAllRequest, SignalRequest, StartRequest};
-use services::workflow::{StatusRequest, StatusResponse, UpgradeRequest};
+use services::workflow::{
+    CancelRequest, RetryAllRequest, SignalRequest, StartRequest, StatusRequest, StatusResponse, UpgradeRequest,
+};
 
 pub async fn run(run: Run) -> Result<(), String> {
     let client = run.client(run.account());

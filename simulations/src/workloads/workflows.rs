@@ -7,8 +7,9 @@ use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use guest::gateway::Context;
 use services::wallet;
-use services::workflow::{self, CancelRequest, DeployRequest, RetryRequest, SignalRequest, StartRequest};
-use services::workflow::{StatusRequest, StatusResponse};
+use services::workflow::{
+    self, CancelRequest, DeployRequest, RetryRequest, SignalRequest, StartRequest, StatusRequest, StatusResponse,
+};
 
 const CREDIT: i64 = 10;
 

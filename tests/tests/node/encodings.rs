@@ -107,8 +107,8 @@ async fn code_and_its_settings_are_read_in_every_form() -> Result<()> {
         user.run(&["push", &folder])?;
         user.sees_name(&user.run(&["call", "function", "Call", "--name", &format!("pushed{n}")])?);
 
-        // The refusal quotes the value, which shows how the file was read.
-        let config = user.save("node.toml", &format!("weight = '{NAME}'\n"))?;
+        // The refusal quotes the key, which shows how the file was read.
+        let config = user.save("node.toml", &format!("'{NAME}' = 1\n"))?;
         user.sees_name(&commons(["start", "--config", &config])?);
     }
     node.check_no_panic()

@@ -3,10 +3,9 @@
 use crate::cargo::Profile;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
-use std::env;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, fs};
 
 /// cargo's `static=rocksdb` looks for this name.
 pub const ARCHIVE: &str = "librocksdb.a";
@@ -22,7 +21,7 @@ const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT";
 
-/// This source is compiled alone. The linker replaces its function (`node/cli/src/crc32c.rs`), which it can do only for
+/// This source is compiled alone. The linker replaces its function (`node/src/crc32c.rs`), which it can do only for
 /// callers in other object files.
 const CRC32C: &str = "util/crc32c.cc";
 

@@ -7,8 +7,8 @@ use anyhow::Result;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-const FIRST_STAGE_CRATES_MAX: usize = 389;
-const TEST_PROGRAMS_MAX: usize = 39;
+const FIRST_STAGE_CRATES_MAX: usize = 393;
+const TEST_PROGRAMS_MAX: usize = 43;
 
 /// Unlike the other rules, this one asks cargo.
 pub fn counts() -> Result<Vec<Finding>> {

@@ -5,8 +5,8 @@
 
 use sdk::{Result, Time};
 use serde_json::{Map, Value};
-use service_db::internals::database::permissions;
-use service_db::internals::database::resolver::{Author, Resolver};
+use service_db::internals::database::rules::permissions;
+use service_db::internals::database::schema::resolver::{Author, Resolver};
 use service_db::internals::database::schema::{Schema, Source};
 use service_db::internals::inner::normalized;
 use service_db::internals::query::rule::{self, User};

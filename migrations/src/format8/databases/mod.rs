@@ -16,10 +16,11 @@ use meaning::Meanings;
 use sdk::migration::{Finding, Step, Visit};
 use sdk::prelude::*;
 use serde_json::{Map, Value};
-use service_db::internals::database::catalog::{self, DATABASE, SCHEMA};
-use service_db::internals::database::deletion_rows::DELETIONS;
+use service_db::internals::database::integrity::deletion_rows::DELETIONS;
+use service_db::internals::database::rules::review;
+use service_db::internals::database::schema::catalog::{self, DATABASE, SCHEMA};
 use service_db::internals::database::schema::{Schema, Source};
-use service_db::internals::database::{review, schema_change};
+use service_db::internals::database::schema_change;
 use sha2::{Digest, Sha256};
 
 pub(super) const STEPS: &[Step] =

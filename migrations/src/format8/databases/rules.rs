@@ -5,7 +5,7 @@ use super::meaning::Meanings;
 use super::undeclared::{self, Undeclared};
 use sdk::migration::Finding;
 use serde_json::{Map, Value};
-use service_db::internals::database::shape;
+use service_db::internals::database::schema::shape;
 use service_db::internals::query::lookup::Lookup;
 use service_db::internals::record::field;
 use std::collections::BTreeSet;

@@ -3,8 +3,8 @@
 //! In format 8 they count as properties, so `additionalProperties` skips them. Edition 2026 applied it to them.
 
 use serde_json::{Map, Value, json};
-use service_db::internals::database::declared::Declared;
-use service_db::internals::database::shape::{self, Shape};
+use service_db::internals::database::schema::declared::Declared;
+use service_db::internals::database::schema::shape::{self, Shape};
 use std::collections::BTreeSet;
 
 pub(super) struct Undeclared {

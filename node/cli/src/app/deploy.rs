@@ -1,13 +1,13 @@
 //! `commons app deploy` creates the app, or updates it if it exists, and waits until the deployment has ended.
 
 use super::{ask, pack, summary};
-use crate::failure::Failure;
 use crate::function::deploy::{STATUS_READ_EVERY, variable};
-use crate::function::{printable, text};
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
 use clap::Args;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, printable, text};
+use node_command::spinner::Spinner;
 use sdk::blob::PIECE_BYTES;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};

@@ -1,11 +1,12 @@
 //! `commons app domain …` manages the custom domains of apps.
 
 use super::ask;
-use crate::failure::Failure;
-use crate::function::{rows, text};
-use crate::output::{self, Format};
+use crate::function::rows;
 use clap::Subcommand;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, text};
 use serde_json::json;
 
 #[derive(Subcommand)]

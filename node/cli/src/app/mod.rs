@@ -5,12 +5,13 @@ mod domain;
 mod module;
 pub mod pack;
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::function::{printable, rows, text};
-use crate::output::{self, Format};
+use crate::function::rows;
 use clap::Subcommand;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, printable, text};
 use serde_json::{Value, json};
 
 #[derive(Subcommand)]

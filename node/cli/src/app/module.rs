@@ -1,7 +1,7 @@
 //! Replaces an app's module with its bundle.
 
-use crate::output;
 use guest::site::MODULES;
+use node_command::output;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 

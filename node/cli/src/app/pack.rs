@@ -1,7 +1,8 @@
 //! Packs a folder or a file into the archive that `app.Upload` takes.
 
 use super::module;
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use guest::site::{BYTES_MAX, FILES_MAX};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

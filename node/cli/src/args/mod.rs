@@ -7,6 +7,7 @@ use actors::system::{PAGE, PAGE_MAX};
 use clap::{Args, Subcommand, ValueEnum};
 use cluster::trust::source::Source;
 use node_egress::Reach;
+use node_restore::location::secret_source;
 use node_server::ingress::http::parse_origin;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
@@ -269,11 +270,6 @@ pub struct OtherSource {
     pub secret_source: Option<Source>,
 }
 
-/// Reads a source while the arguments are parsed, which is before `sudo` switches to the owner of the data directory.
-pub fn secret_source(path: &str) -> Result<Source, String> {
-    Source::read(path.as_ref()).map_err(|why| why.to_string())
-}
-
 #[derive(Args)]
 pub struct Repair {
     /// The data directory of the node, which must be stopped
@@ -368,7 +364,7 @@ pub fn size(text: &str) -> Result<u64, String> {
 }
 
 fn mcp_scope(scope: &str) -> Result<String, String> {
-    node_server::ingress::http::mcp::parse_scope(scope, crate::linked::services())
+    node_server::ingress::http::mcp::parse_scope(scope, node_command::linked::services())
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! `commons backup confirm`, with which the operator clears the errors that `commons doctor` reports about a new secret
 //! or a changed backup location.
 
-use super::inspect;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
 use backup::api::ConfirmBackupsRequest;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_restore::location;
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
@@ -20,7 +21,7 @@ pub struct Confirm {
 }
 
 pub(super) async fn confirm(target: &ConnectArgs, asked: Confirm, format: Format) -> Result<(), Failure> {
-    let secrets = asked.secret_file.as_deref().map(inspect::secrets).transpose()?.unwrap_or_default();
+    let secrets = asked.secret_file.as_deref().map(location::secrets).transpose()?.unwrap_or_default();
     let ids = secrets.iter().map(|secret| secret.key_id().to_string()).collect();
     let request = ConfirmBackupsRequest::default().secrets(ids).place(asked.place);
     let client = target.connect().await?.with_deadline(super::DEADLINE);

@@ -1,14 +1,15 @@
 //! `commons backup drill`, which proves that the backups can be restored, and measures how long that takes.
 
-use super::origin::Origin;
-use super::scratch::{Scratch, until_signal};
-use super::time::point;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
 use bytes::Bytes;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_command::spinner::Spinner;
+use node_restore::origin::Origin;
+use node_restore::scratch::{Scratch, until_signal};
+use node_restore::time::point;
 use node_server::accounts::restores::api::{self, RecordDrillRequest, RestoresRequest};
 use node_server::accounts::{self, LOCAL};
 use node_server::recovery::restore::Restored;
@@ -130,7 +131,13 @@ impl Checker {
             (service.name().to_string(), (service.clone(), AccountData::new(service, LOCAL, &[0; 32])))
         };
         Checker(
-            crate::linked::services().iter().cloned().chain([accounts::service()]).map(Arc::new).map(entry).collect(),
+            node_command::linked::services()
+                .iter()
+                .cloned()
+                .chain([accounts::service()])
+                .map(Arc::new)
+                .map(entry)
+                .collect(),
         )
     }
 
@@ -157,6 +164,7 @@ mod tests {
 
     #[test]
     fn a_row_that_does_not_decode_fails_the_drill() {
+        crate::testing::link_services();
         let (checker, key) = (Checker::new(), RowKey::entity("shop", "db", "names", "tables").row(b"orders"));
         let check = |payload: &[u8]| checker.check(key.as_bytes(), Value::encode(1, 0, payload));
         assert_eq!(check(&wire::endpoint::encode(&"0123456789abcdef".to_string()).unwrap()), Ok(()));

@@ -1,19 +1,21 @@
 //! `commons backup list` and `commons backup verify`, which need no cluster.
 
-use super::{progress_bar, summary, time};
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::table::{plain, table};
+use super::summary;
 use backup::Error;
 use backup::archive::{Catalog, Range};
 use backup::manifest::Manifest;
 use backup::read::{self, Unlocked};
 use backup::store::Store;
-use cluster::trust::{Secret, file};
 use indicatif::HumanBytes;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_command::table::{plain, table};
+use node_restore::location::{progress_bar, secrets};
+use node_restore::time;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(super) async fn list(store: &dyn Store, format: Format) -> Result<(), Failure> {
     let (mut backups, mut manifests) = (Vec::new(), Vec::new());
@@ -123,15 +125,4 @@ pub(super) async fn verify(
         0 => Ok(()),
         failed => Err(Failure::Run(format!("{failed} of {} backups failed the check", names.len()))),
     }
-}
-
-/// Reads a secret file. It may list several secrets, one on each line.
-pub(super) fn secrets(path: &Path) -> Result<Vec<Secret>, Failure> {
-    let found = file::load(path).map_err(|why| match why {
-        file::FileError::Missing(_) => {
-            Failure::Usage(format!("--secret-file {}: there is no such file", path.display()))
-        }
-        why => Failure::Usage(why.to_string()),
-    })?;
-    Ok([vec![found.current], found.accepted].concat())
 }

@@ -3,27 +3,25 @@
 mod confirm;
 mod drill;
 mod inspect;
-pub mod origin;
-mod part;
 mod restore;
-pub mod scratch;
-mod time;
 
 pub use drill::last_drill;
 pub use restore::{Restore, restore, resume};
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
 use actors::env::{Env, SystemEnv};
-use backup::api::{CheckClaimsRequest, FailBackupRequest};
+use backup::api::FailBackupRequest;
 use backup::create::{self, Created};
 use backup::manifest::{Fork, Manifest, new_name};
 use backup::prune;
-use backup::store::{S3Options, Store};
-use clap::{Args, Subcommand};
+use backup::store::Store;
+use clap::Subcommand;
 use client::Client;
-use indicatif::{HumanBytes, ProgressBar, ProgressFinish, ProgressStyle};
+use indicatif::HumanBytes;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_restore::location::{S3_HELP, Source, history_of, open, progress_bar};
 use serde_json::{Value, json};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -34,10 +32,6 @@ use wire::error::reasons;
 const DEADLINE: Duration = Duration::from_secs(30);
 /// The time limit for telling the cluster that a backup failed.
 const REPORT_DEADLINE: Duration = Duration::from_secs(5);
-
-const S3_HELP: &str = "\
-For s3://BUCKET/PREFIX, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. AWS_REGION, AWS_ENDPOINT_URL,
-AWS_SESSION_TOKEN and AWS_CA_BUNDLE are read too.";
 
 #[derive(Subcommand)]
 pub enum Verb {
@@ -83,44 +77,12 @@ pub enum Verb {
     },
 }
 
-/// Where backups are read from.
-#[derive(Args, Clone)]
-#[command(after_help = S3_HELP)]
-pub struct Source {
-    /// A directory on this machine, or s3://BUCKET/PREFIX
-    #[arg(long, alias = "to", value_name = "LOCATION")]
-    from: String,
-}
-
-impl Source {
-    fn open(&self) -> Result<Box<dyn Store>, Failure> {
-        // Open the store before checking the directory, because its error explains a mistyped bucket URL.
-        let store = open(&self.from)?;
-        if store.is_local() && !std::path::Path::new(&self.from).is_dir() {
-            return Err(Failure::Usage(format!("--from {}: there is no such directory", self.from)));
-        }
-        Ok(store)
-    }
-}
-
-fn open(location: &str) -> Result<Box<dyn Store>, Failure> {
-    // These commands may run far from the cluster or without one, so its settings do not apply.
-    let http = |ca_file: &str| node_egress::for_backups(Default::default(), ca_file);
-    backup::store::open(location, &S3Options::from_env(), http).map_err(|why| Failure::Usage(why.to_string()))
-}
-
 fn at_least_one(text: &str) -> Result<NonZeroUsize, &'static str> {
     text.parse().map_err(|_| "expected a whole number of 1 or more")
 }
 
 fn cluster_id(text: &str) -> Result<String, &'static str> {
     (text.len() >= 8).then(|| text.into()).ok_or("expected at least 8 characters of an id from `commons backup list`")
-}
-
-impl From<backup::Error> for Failure {
-    fn from(error: backup::Error) -> Failure {
-        Failure::Run(error.to_string())
-    }
 }
 
 pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
@@ -145,7 +107,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
 async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: Format) -> Result<(), Failure> {
     let client = target.connect().await?.with_deadline(DEADLINE);
     // If the node does not answer, the backup's own first call fails too, and that failure is reported.
-    let active = crate::account_data::active_format(&client).await.unwrap_or(wire::Formats::KNOWN.oldest);
+    let active = node_restore::account_data::active_format(&client).await.unwrap_or(wire::Formats::KNOWN.oldest);
     let cluster = Connection { client, active };
     let options = create::Options { name: new_name(SystemEnv.wall_ns(), rand::random()), full, scheduled: false };
     let created = create::create(&cluster, store, &options, &progress_bar("copying")).await;
@@ -235,26 +197,6 @@ fn summary(manifest: &Manifest) -> Value {
         "bytes": manifest.bytes(), "new_bytes": manifest.new_bytes(), "secret": secret, "cluster": cluster,
         "origin": manifest.origin, "fork": manifest.fork,
     })
-}
-
-/// Returns the id under which a running cluster stores its backups, given its status.
-async fn history_of(client: &Client, status: &Value) -> String {
-    match client.call(CheckClaimsRequest::default()).await {
-        Ok(history) => history.id,
-        // A cluster whose data is older than format 7 refuses this call, and has never forked.
-        Err(_) => status["cluster_id"].as_str().unwrap_or_default().into(),
-    }
-}
-
-/// Returns a callback that draws a bar on a terminal. The bar is cleared when the callback is dropped.
-fn progress_bar(activity: &'static str) -> impl Fn(u64, u64) + Sync {
-    let template = "{msg:9} {wide_bar} {bytes} of {total_bytes}, {bytes_per_sec}";
-    let style = ProgressStyle::with_template(template).expect("the template is valid");
-    let bar = ProgressBar::new(0).with_style(style).with_message(activity).with_finish(ProgressFinish::AndClear);
-    move |done, total| {
-        bar.set_length(total);
-        bar.set_position(done);
-    }
 }
 
 struct Connection {

@@ -1,16 +1,18 @@
 //! `commons restore` and `commons resume`.
 
-use super::origin::Origin;
-use super::part::{self, Part};
-use super::{summary, time};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::table::plain;
+use super::summary;
 use actors::env::{Env, SystemEnv};
 use actors::system::account_data::ResumeTimersRequest;
 use backup::api::ResumeRequest;
 use indicatif::HumanDuration;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_command::table::plain;
+use node_restore::origin::Origin;
+use node_restore::part::Part;
+use node_restore::{part, time};
 use node_server::recovery::restore::Restored;
 use serde_json::json;
 use std::path::{Path, PathBuf};

@@ -2,10 +2,11 @@
 //! line names a node. Installations are always described by a node.
 
 use super::args::Describe;
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output::{self, Format};
-use super::table::wrapped;
+use node_command::connect::{ConnectArgs, services_of_node};
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
+use node_command::table::wrapped;
 use node_server::ingress::catalogue::did_you_mean;
 use sdk::describe::{Described, DescribedEndpoint, describe as described};
 use serde_json::{Value, json};
@@ -33,7 +34,7 @@ pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failur
 }
 
 pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -> Result<(), Failure> {
-    let mut all = if target.is_told() { of_node(target).await? } else { linked_for(&wanted.service) };
+    let mut all = if target.is_told() { services_of_node(target).await? } else { linked_for(&wanted.service) };
     let interfaces = if is_installation(&wanted.service) { interfaces(target).await? } else { BTreeMap::new() };
     all.extend(as_services(&interfaces));
     let Some(name) = &wanted.endpoint else {
@@ -62,15 +63,15 @@ pub async fn json_schema(target: &ConnectArgs, name: &str) -> Result<(), Failure
 /// Describes the service with this name in this binary. If there is none, it describes all services, so that the caller
 /// can suggest the closest name.
 pub fn linked_for(name: &str) -> Vec<Described> {
-    let (all, name) = (crate::linked::services(), unqualified(name));
+    let (all, name) = (node_command::linked::services(), unqualified(name));
     described(all.iter().find(|service| service.name().eq_ignore_ascii_case(name)).map_or(all, std::slice::from_ref))
 }
 
 async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     if !target.is_told() {
-        return Ok(described(crate::linked::services()));
+        return Ok(described(node_command::linked::services()));
     }
-    let mut all = of_node(target).await?;
+    let mut all = services_of_node(target).await?;
     match installations(target).await {
         Ok(installed) => all.extend(installed),
         Err(_) => output::remark("installed packages are left out, because the node cannot list them now"),
@@ -113,14 +114,6 @@ async fn interfaces(target: &ConnectArgs) -> Result<BTreeMap<String, Interface>,
     let reply: service_package::DescribeResponse = serde_json::from_value(reply)
         .map_err(|why| Failure::Run(format!("the installations cannot be read: {why}")))?;
     Ok(reply.interfaces)
-}
-
-/// Fetches the catalogue from the node.
-pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
-    // The node builds the schemas of all services for the first such call, which is slow when it is busy.
-    let client = target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX);
-    let services = client.call_json("_", "Services", &json!({})).await?;
-    serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
 }
 
 fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {

@@ -63,6 +63,7 @@ fn check(services: &[Service]) -> usize {
 
 #[test]
 fn catalogue_examples_produce_the_documented_request_when_pasted_into_a_shell() {
+    crate::testing::link_services();
     assert!(check(&services::all()) >= 16);
 }
 

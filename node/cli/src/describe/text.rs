@@ -1,8 +1,8 @@
 //! This module describes a service or an endpoint as text that fits in 80 columns.
 
 use super::labels::{kind, size};
-use crate::output::{bold, one_line};
-use crate::table::{WIDTH, broken, wrapped};
+use node_command::output::{bold, one_line};
+use node_command::table::{WIDTH, broken, wrapped};
 use sdk::describe::{Described, DescribedEndpoint, DescribedExample, Field};
 use unicode_width::UnicodeWidthStr;
 use wire::Kind;

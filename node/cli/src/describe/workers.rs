@@ -1,8 +1,8 @@
 //! The part of `commons describe NAME` that shows an installation's workers.
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::table;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::table;
 use service_package::{Interface, READY, Worker, WorkersRequest};
 
 /// Returns the connected workers, or `None` if the token may not see them.

@@ -1,12 +1,13 @@
 //! `commons function deploy FILE` creates the function, or updates it if it exists, and waits until it has compiled.
 
-use super::{ask, printable, text};
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
+use super::ask;
 use clap::Args;
 use client::Client;
 use guest::code::CODE_BYTES_MAX;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, printable, text};
+use node_command::spinner::Spinner;
 use node_push::Imports;
 use node_push::model::project::Script;
 use sdk::blob::PIECE_BYTES;
@@ -196,7 +197,7 @@ impl Prepared {
             match text(&function, "status").as_str() {
                 "Deployed" => {
                     if expects_url && function["private"] == true {
-                        crate::output::remark(
+                        node_command::output::remark(
                             "warning: it has a trigger, so it has lost its public URL. To keep that, pass --public",
                         );
                     }

@@ -3,16 +3,16 @@
 pub mod deploy;
 pub mod trigger;
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
-use crate::table;
 use clap::Subcommand;
 use client::Client;
 use guest::endpoint::PROJECT_PREFIX;
 use guest::logs::LogLine;
 use guest::reasons::NOT_FOUND;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::{Format, printable, text};
+use node_command::spinner::Spinner;
+use node_command::{output, table};
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
 
@@ -141,10 +141,6 @@ async fn ask(client: &Client, endpoint: &str, request: Value) -> Result<Value, c
     client.call_json("function", endpoint, &request).await
 }
 
-pub fn text(object: &Value, field: &str) -> String {
-    object[field].as_str().map_or_else(|| object[field].to_string(), String::from)
-}
-
 pub fn rows(list: &Value, fields: &[&str]) -> String {
     let head: Vec<String> = fields.iter().map(|field| field.to_uppercase()).collect();
     let row = |item: &Value| fields.iter().map(|field| output::one_line(&text(item, field))).collect();
@@ -154,9 +150,4 @@ pub fn rows(list: &Value, fields: &[&str]) -> String {
 pub fn log_line(line: &Value) -> String {
     let time = serde_json::from_value(line["time"].clone()).unwrap_or_default();
     printable(&LogLine::default().time(time).level(text(line, "level")).text(text(line, "text")).to_string())
-}
-
-/// Keeps the line breaks of a log, but no other control character.
-pub fn printable(text: &str) -> String {
-    text.lines().map(output::one_line).collect::<Vec<_>>().join("\n")
 }

@@ -1,10 +1,11 @@
 //! The options and the command `dead-letters` that functions and workflows with a topic share.
 
-use super::{rows, text};
-use crate::failure::Failure;
-use crate::output::{self, Format};
+use super::rows;
 use clap::Args;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, text};
 use serde_json::{Value, json};
 
 // This is no doc comment, because clap would show it in the help of the commands that include these options.

@@ -3,7 +3,7 @@
 //! A node that is already a cluster member starts despite these mistakes, so that they cannot keep it down.
 
 use crate::args::Start;
-use crate::connect::ConnectArgs;
+use node_command::connect::ConnectArgs;
 
 /// Returns an error for a node that must not start, and a warning for one whose flags have no effect.
 pub fn check(start: &Start, connection: &ConnectArgs) -> Result<Option<String>, String> {

@@ -47,6 +47,7 @@ fn flags_that_need_each_other_may_come_from_different_sources() {
 
 #[test]
 fn every_documented_flag_has_an_environment_variable_and_a_config_file_key() {
+    crate::testing::link_services();
     let command = crate::help::command();
     let flags = command.find_subcommand(START).unwrap().get_arguments();
     for flag in flags.filter(|flag| !flag.is_hide_set() && name(flag) != FILE_FLAG) {

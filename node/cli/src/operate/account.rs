@@ -1,10 +1,11 @@
 //! `commons account` manages accounts and their quotas, and shows their usage and the audit log.
 
 use super::{ask, show, table};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
 use node_server::accounts::api::*;
 use node_server::deadline::DEADLINE_MAX;
 

@@ -1,9 +1,9 @@
 //! `commons clock`.
 
 use super::ask;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{Format, show};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::{Format, show};
 use node_server::admin::api::{ConfirmClockRequest, ConfirmClockResponse};
 
 /// The subcommands of `commons clock`.

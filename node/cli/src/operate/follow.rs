@@ -1,10 +1,10 @@
 //! This module waits for a drain or a removal to finish. It shows a progress bar on a terminal and prints an occasional
 //! line elsewhere. If progress stalls, it prints what the cluster is waiting for.
 
-use crate::failure::Failure;
-use crate::output;
 use client::Client;
 use indicatif::{ProgressBar, ProgressStyle};
+use node_command::failure::Failure;
+use node_command::output;
 use node_server::admin::api::{DutyResponse, MovesRequest, MovesResponse, NodesRequest};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -1,13 +1,14 @@
 //! `commons losses`, which lists and acknowledges what a forced removal or a recovery has damaged.
 
 use super::ask;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format, show};
-use crate::spinner::Spinner;
 use actors::system::PAGE_MAX;
 use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest, LossesResponse};
 use client::{Client, Error};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::spinner::Spinner;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 

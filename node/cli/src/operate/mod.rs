@@ -23,12 +23,13 @@ pub use token::{Tokens, token};
 pub use tree::tree;
 
 use super::args::{DutyArgs, PlanArgs};
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output::{self, Format, by_severity, show};
-use super::spinner::Spinner;
-use super::table::table;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, by_severity, show};
+use node_command::spinner::Spinner;
+use node_command::table::table;
 use node_server::admin::api::{
     DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, GroupInfo, GroupsRequest, GroupsResponse, MoveInfo,
     MovesRequest, MovesResponse, NodeInfo, NodesRequest, NodesResponse, PlanRequest, PlanResponse, UndrainRequest,

@@ -3,14 +3,15 @@
 
 use super::{ask, show};
 use crate::args::{Filter, Parked, ParkedVerb, Retried};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format};
 use actors::system::PAGE_MAX;
 use actors::system::parked::{
     DropParkedRequest, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest, UnparkedResponse,
 };
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
 
 /// `commons parked …`.
 pub async fn parked(target: &ConnectArgs, asked: Parked, format: Format) -> Result<(), Failure> {

@@ -2,12 +2,13 @@
 //! such groups.
 
 use super::{ask, follow, going_on, losses, named};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format, show};
-use crate::spinner::Spinner;
-use crate::table::table;
 use client::{Client, Error};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::spinner::Spinner;
+use node_command::table::table;
 use node_server::admin::api::{DutyResponse, GroupsRequest, RemoveRequest};
 use node_server::admin::force_remove::{ForceRemoveRequest, ForceRemoveResponse, RebuiltGroup};
 use std::time::{Duration, Instant};

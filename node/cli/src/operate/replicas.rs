@@ -1,11 +1,12 @@
 //! `commons replicas`, which compares the replicas of groups, replaces those that differ, and raises their number.
 
 use super::ask;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{self, Format, show};
-use crate::spinner::Spinner;
 use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::spinner::Spinner;
 use node_server::admin::api::{GroupsRequest, MovesRequest};
 use node_server::replicas::api::{
     CompareReplicasRequest, RaiseReplicationRequest, ReplaceReplicasRequest, ReplicaComparison,

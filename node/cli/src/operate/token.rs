@@ -2,11 +2,11 @@
 
 use super::account::moment;
 use super::{ask, show, table};
-use crate::connect::ConnectArgs;
-use crate::describe;
-use crate::exposure;
-use crate::failure::Failure;
-use crate::output::{self, Format};
+use crate::{describe, exposure};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
 use node_server::accounts::api::{
     CreatePublishableTokenRequest, CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, Token, WhoamiRequest,
 };

@@ -1,12 +1,12 @@
 //! `commons tree` prints the supervision tree of a node's actors, and the node's busiest entities.
 
 use super::{ask, show};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::{Format, bold, one_line};
-use crate::table::columns;
 use actors::system::hot::HotEntity;
 use actors::system::tree::{QuarantinedEntity, ServiceInfo, ShardInfo, TreeRequest, TreeResponse};
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::{Format, bold, one_line};
+use node_command::table::columns;
 
 pub async fn tree(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let told = ask(&target.connect().await?, &TreeRequest {}).await?;

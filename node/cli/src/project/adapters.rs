@@ -1,16 +1,16 @@
 //! Gives `node-push` this binary's tools, its connection to a cluster and its terminal.
 
-use crate::connect::ConnectArgs;
-use crate::env::env;
-use crate::failure::Failure;
 use crate::function::deploy::Deploy;
-use crate::function::printable;
-use crate::output::{self, Format};
-use crate::spinner::Spinner;
-use crate::{app, bundle, linked, stops};
+use crate::{app, bundle};
 use client::Client;
 use futures::future::BoxFuture;
 use guest::engine::SharedEngine;
+use node_command::connect::ConnectArgs;
+use node_command::env::env;
+use node_command::failure::Failure;
+use node_command::output::{Format, printable};
+use node_command::spinner::Spinner;
+use node_command::{linked, output, stops};
 use node_push::commands::account::Account;
 use node_push::model::project::Script;
 use node_push::{Call, Change, Connection, Error, Imports, Reporter, Toolchain, Tools};

@@ -2,8 +2,8 @@
 
 use super::Result;
 use super::adapters::TOOLS;
-use crate::failure::Failure;
-use crate::output;
+use node_command::failure::Failure;
+use node_command::output;
 use node_push::model::file::File;
 use node_push::model::kind::Kind;
 use node_push::model::project::Project;

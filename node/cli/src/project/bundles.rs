@@ -2,9 +2,10 @@
 
 use super::Result;
 use super::adapters::TOOLS;
-use crate::failure::Failure;
-use crate::{bundle, output};
+use crate::bundle;
 use clap::Args;
+use node_command::failure::Failure;
+use node_command::output;
 use node_push::model::archive::Files;
 use node_push::model::package::Package;
 use node_push::read::bundles::{Digests, INDEX, index, is_script, own, path_of};

@@ -3,7 +3,7 @@
 use super::Result;
 use super::adapters::TOOLS;
 use super::typescript::{comment, inlined, pascal_case, type_of};
-use crate::failure::Failure;
+use node_command::failure::Failure;
 use node_push::commands::simulated::UNDER_TEST;
 use node_push::document::Object;
 use node_push::model::file::File;

@@ -1,6 +1,6 @@
 //! Declares the global client of deployed code. TypeScript refuses a second declaration, so a project keeps its own.
 
-use crate::output;
+use node_command::output;
 use node_push::model::file::File;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,9 +1,10 @@
 //! `commons init` writes a small project that works as it is.
 
 use super::{Result, pull};
-use crate::failure::Failure;
-use crate::{clients, output};
+use crate::clients;
 use clap::{Args, ValueEnum};
+use node_command::failure::Failure;
+use node_command::output;
 use node_push::model::archive::Files;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -126,6 +127,7 @@ mod tests {
 
     #[test]
     fn a_folder_of_any_name_gives_a_valid_project() {
+        crate::testing::link_services();
         for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
             for template in [Template::Plain, Template::React, Template::Service] {
                 let content = &files(folder, template)[Path::new("commons.toml")];

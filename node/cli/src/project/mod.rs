@@ -16,10 +16,10 @@ mod types;
 mod typescript;
 mod watch;
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::Format;
 use clap::Subcommand;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::Format;
 
 type Result<T, E = Failure> = std::result::Result<T, E>;
 

@@ -2,10 +2,10 @@
 
 use super::Result;
 use super::adapters::connect;
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output;
 use clap::Args;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
 use node_push::model::archive::Files;
 use node_push::read::tree;
 use std::path::{Component, Path, PathBuf};

@@ -2,10 +2,10 @@
 
 use super::adapters::{Terminal, connect};
 use super::{Result, build, watch};
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::Format;
 use clap::Args;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::Format;
 use node_push::commands::account::Account;
 use node_push::commands::push::{PushFlags, WaitingEvents};
 use node_push::model::file::File;

@@ -3,10 +3,11 @@
 use super::Result;
 use super::adapters::{Terminal, connect};
 use super::push::parse_waiting_events;
-use crate::connect::ConnectArgs;
 use crate::function::rows;
-use crate::output::{self, Format};
 use clap::Args;
+use node_command::connect::ConnectArgs;
+use node_command::output;
+use node_command::output::Format;
 use node_push::commands::rollback::RollbackFlags;
 use node_push::model::file;
 use node_push::model::history::Release;

@@ -1,6 +1,6 @@
 //! Writes a JSON Schema as a TypeScript type.
 
-use crate::output;
+use node_command::output;
 use node_push::model::json_schema::{items, strings};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Follows the edits of a project, for `commons push --watch`.
 
-use crate::output;
+use node_command::output;
 use node_push::model::file::{self, File};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

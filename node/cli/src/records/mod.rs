@@ -1,26 +1,13 @@
 //! `commons db …` and `commons user …` move records and users between files and an account.
 
-mod batches;
-mod cycles;
-mod database;
-mod export;
-mod file;
-mod ids;
-mod import;
-mod repeats;
 mod sql;
-mod stored;
-mod user_export;
-mod users;
-mod vectors;
 
-use crate::connect::ConnectArgs;
-use crate::failure::Failure;
-use crate::output::Format;
 use clap::Subcommand;
-use client::Client;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output::Format;
+use node_import::{database, export, file, import, user_export, users};
 use node_server::deadline::DEADLINE_MAX;
-use serde_json::{Value, json};
 
 #[derive(Subcommand)]
 pub enum DbVerb {
@@ -61,35 +48,4 @@ pub async fn user(target: &ConnectArgs, verb: UserVerb, format: Format) -> Resul
         UserVerb::Import(asked) => users::import(&client, *asked, format).await,
         UserVerb::Export(to) => user_export::run(&client, &to, format).await,
     }
-}
-
-/// What a table's database says about it. A standalone table has the default.
-#[derive(Default)]
-struct Definitions {
-    /// The definitions of all tables, by their normalised names.
-    tables: Value,
-    /// The table's own definition. Its `renamed` also has the names that are no longer declared.
-    own: Value,
-}
-
-async fn definitions(client: &Client, table: &str) -> Result<Definitions, Failure> {
-    let Some((database, name)) = table.split_once('/') else { return Ok(Definitions::default()) };
-    let described = client.call_json("db", "DescribeDatabase", &json!({ "database": database })).await?;
-    let tables = described["tables"].as_object().cloned().unwrap_or_default();
-    let names = tables.keys().cloned().collect::<Vec<_>>().join(", ");
-    let tables: Value = tables.into_iter().map(|(name, definition)| (normalized(&name), definition)).collect();
-    match tables.get(normalized(name)).cloned() {
-        Some(mut own) => {
-            for (old, current) in described["retired"][normalized(name)].as_object().into_iter().flatten() {
-                own["renamed"][old] = current.clone();
-            }
-            Ok(Definitions { tables, own })
-        }
-        None => Err(Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))),
-    }
-}
-
-/// Returns a name in the form in which `db` compares names.
-fn normalized(name: &str) -> String {
-    name.to_ascii_lowercase().replace('-', "_")
 }

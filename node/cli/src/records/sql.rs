@@ -1,11 +1,11 @@
 //! `commons db sql [DATABASE] SQL` prints the result of a read-only query.
 
-use super::export::cell;
-use crate::failure::Failure;
-use crate::output::{self, Format};
-use crate::table;
 use clap::{Args, ValueEnum};
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output::Format;
+use node_command::{output, table};
+use node_import::export::cell;
 use serde_json::{Map, Value, json};
 use wire::exact;
 

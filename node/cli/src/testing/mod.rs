@@ -6,3 +6,17 @@ mod demo;
 pub mod live_node;
 
 pub use demo::*;
+
+/// Registers the whole catalogue, as `main` does.
+pub fn link_services() {
+    node_command::linked::register(crate::Linked {
+        services: services::all,
+        services_with_mail: |_| services::all(),
+        engine: None,
+        sql_engine: None,
+        open_sqlite: None,
+        data_sets: services::data_sets,
+        upgrade_saved_release: None,
+        commit: None,
+    });
+}

@@ -2,11 +2,12 @@
 
 use super::{remark_unreachable, time};
 use crate::args;
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{self, Format, by_severity, one_line, show_item};
 use actors::system::{PAGE, PAGE_MAX};
 use client::{Client, Error};
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, by_severity, one_line, show_item};
 use node_server::telemetry::LEVELS;
 use node_server::telemetry::api::{LogLine, LogsRequest};
 use std::time::Duration;

@@ -7,10 +7,11 @@ mod top;
 mod trace;
 mod waterfall;
 
-use super::connect::ConnectArgs;
-use super::failure::Failure;
-use super::output::{self, Format};
 use clap::Subcommand;
+use node_command::connect::ConnectArgs;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::Format;
 use wire::Rfc3339;
 
 #[derive(Subcommand)]

@@ -3,11 +3,12 @@
 use super::logs::is_temporary;
 use super::waterfall::{Timeline, nested};
 use super::{duration, remark_unreachable, time};
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{self, Format, by_severity, one_line, show, show_item};
 use actors::system::PAGE_MAX;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, by_severity, one_line, show, show_item};
 use node_server::accounts::api::{ReadTraceRequest, RecentCall, RecentCallsRequest, TraceSpan};
 use serde_json::json;
 use std::collections::BTreeMap;

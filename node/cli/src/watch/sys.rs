@@ -1,14 +1,15 @@
 //! `commons jobs`, `commons timers` and `commons outbox` each print one page of a system table.
 
 use super::time;
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{self, Format, show};
-use crate::table::table;
 use actors::system::PAGE;
 use actors::system::tables::{ChannelInfo, JOB_STATES, JobInfo, JobsRequest, OutboxRequest, TimerInfo, TimersRequest};
 use clap::Args;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output;
+use node_command::output::{Format, show};
+use node_command::table::table;
 
 #[derive(Args)]
 pub struct Page {

@@ -1,11 +1,11 @@
 //! `commons top` shows the load of the cluster. It computes rates from two readings of every node's counters.
 
 use super::duration;
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{Format, show};
-use crate::table::table;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output::{Format, show};
+use node_command::table::table;
 use node_server::telemetry::api::{EndpointLoad, NodeLoad, TopRequest, TopResponse};
 use serde::Serialize;
 use std::collections::BTreeMap;

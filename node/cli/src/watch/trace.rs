@@ -2,11 +2,11 @@
 
 use super::waterfall::{Timeline, nested};
 use super::{duration, remark_unreachable, time};
-use crate::failure::Failure;
 use crate::operate::ask;
-use crate::output::{Format, show};
-use crate::table::table;
 use client::Client;
+use node_command::failure::Failure;
+use node_command::output::{Format, show};
+use node_command::table::table;
 use node_server::telemetry::api::{SpanInfo, TraceRequest, TracesRequest};
 
 #[derive(clap::Args)]

@@ -18,8 +18,7 @@ use crate::plan::planner::{Checker, Tried};
 use crate::tools::Tools;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use guest::engine::Language;
-use guest::engine::{self, Engine, Host, HostCall, HostReply, Invocation, Program, Report};
+use guest::engine::{self, Engine, Host, HostCall, HostReply, Invocation, Language, Program, Report};
 use guest::gateway::{Gateway, GuestCall, SharedGateway};
 use guest::http::HttpResponse;
 use sdk::Sandbox;
@@ -28,8 +27,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use tokio::runtime::Handle;
-use tokio::runtime::Runtime;
+use tokio::runtime::{Handle, Runtime};
 use wire::Reason;
 
 /// The services that other services call while a push configures them.

@@ -2,7 +2,9 @@
 
 use crate::document::Field;
 use crate::error::{Error, Result};
-use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::io::{self, Read};

@@ -6,7 +6,8 @@
 mod tests;
 pub mod vcard;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 /// How many nested `$ref`s, optional types and lists are unwrapped in a schema. The bound is needed because a type may

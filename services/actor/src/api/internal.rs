@@ -4,8 +4,9 @@ use super::classes::SOURCE;
 use super::runs::RunChanges;
 use super::steps::CONCURRENCY;
 use super::turns::OUTCOMES;
-use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, ServiceCall, Turn};
-use super::{STATE, TEXT, VALUE, VERSION, WORD};
+use super::{
+    Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, STATE, ServiceCall, TEXT, Turn, VALUE, VERSION, WORD,
+};
 use guest::code::{Code, OFFSET};
 use guest::logs::{LINES, LogLine};
 use guest::settings::{RELEASE, SCOPES, Settings};

@@ -2,8 +2,8 @@
 
 use super::{
     CLASS, CLASS_PATTERN, Class, DeliverRequest, DeployRequest, KEY, StoreRequest, TEXT, VALUE, VERSION, WORD,
+    actor_id, class_id,
 };
-use super::{actor_id, class_id};
 use guest::gateway::Context;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Json, Reason, Rfc3339, api_types};

@@ -2,7 +2,8 @@
 
 use super::manifest::{MANIFEST, Manifest, invalid};
 use crate::api::*;
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use guest::code::digest;
 use guest::site::{BYTES_MAX, MODULES};
 use sdk::prelude::*;

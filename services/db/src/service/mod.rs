@@ -149,7 +149,7 @@ pub fn service() -> Service {
         .handler(search::configure_search)
         .handler(|cx, req| search::search(cx, None, req))
         .stream(|cx, req, out| live_page::watch(cx, None, req, out))
-        .query(database::expanded::expanded)
+        .query(database::reads::expanded::expanded)
         .handler(|cx, req| get::get(cx, None, req))
         .command(directory::open)
         .command(directory::pin)

@@ -16,8 +16,8 @@ pub fn edit_parts(sandbox: &Sandbox, change: fn(&mut Tx) -> Result<()>) {
 /// Replaces the schema of the database `app` without a review and without touching a record, as a migration does.
 pub fn replace_schema(sandbox: &Sandbox, source: Value) {
     let replace = |tx: &mut Tx| {
-        tx.put(&database::catalog::DATABASE, &Sha256::digest(source.to_string()).into())?;
-        tx.put(&database::catalog::SCHEMA, &source.to_string())
+        tx.put(&database::schema::catalog::DATABASE, &Sha256::digest(source.to_string()).into())?;
+        tx.put(&database::schema::catalog::SCHEMA, &source.to_string())
     };
     sandbox.change("app/", replace).unwrap();
 }

@@ -7,9 +7,9 @@ pub use guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 pub use internal::*;
 pub use recovery::*;
 pub use service_actor::INBOX_FULL;
-pub use service_actor::runs::{NEEDS_REVIEW, RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND};
 pub use service_actor::runs::{
-    PinnedVersion, Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
+    NEEDS_REVIEW, PinnedVersion, RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND, Run, StatusResponse,
+    Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
 };
 pub use service_event::trigger::BAD_TRIGGER;
 

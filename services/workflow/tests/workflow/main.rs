@@ -19,8 +19,7 @@ use guest::engine::SharedEngine;
 use guest::gateway::{Context, SharedGateway};
 use sdk::{Error, Json, Reason, Result, Sandbox};
 use serde_json::{Value, json};
-use service_workflow::service;
-use service_workflow::*;
+use service_workflow::{service, *};
 use std::sync::Arc;
 use std::time::Duration;
 

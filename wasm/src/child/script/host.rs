@@ -1,10 +1,9 @@
 //! The imports of QuickJS, and the one host function on which the prelude is built: `host(operation, json, data)`.
 
 use super::exports::{Span, Value};
-use super::requests;
 use super::session::{Next, Returned, State};
 use super::vm::{MODULE, UNDEFINED, Vm};
-use super::{modules, web};
+use super::{modules, requests, web};
 use crate::child::upload;
 use guest::engine::{Failure, STEP_MISSED};
 use serde_json::{from_slice, to_string};

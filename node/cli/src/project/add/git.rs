@@ -1,8 +1,8 @@
 //! Reads a package from a git repository. It takes the files straight from the objects, because a checkout would apply
 //! the repository's attributes and with them the filters that this machine has.
 
-use crate::failure::Failure;
 use crate::project::Result;
+use node_command::failure::Failure;
 use node_push::model::archive::Files;
 use node_push::model::file;
 use node_push::read::tree;

@@ -6,10 +6,11 @@ mod skipped;
 
 use super::Result;
 use super::adapters::TOOLS;
-use crate::failure::Failure;
-use crate::{exposure, output};
+use crate::exposure;
 use clap::Args;
 use git::Fetched;
+use node_command::failure::Failure;
+use node_command::output;
 use node_push::document::Document;
 use node_push::model::archive::Files;
 use node_push::model::file::{self, File, SERVICES};

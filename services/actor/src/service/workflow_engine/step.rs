@@ -3,18 +3,19 @@
 //! If the job's node is lost, the job runs again as the same attempt. All attempts of a step are one invocation, with
 //! one journal (P39). For a step that may run only once, the job durably records that the step has begun.
 
-use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, job_name, key};
-use super::journal::{KEPT_BY_DEFAULT, REPEATABLE_FOR};
+use super::journal::{
+    Details, Journal, KEPT_BY_DEFAULT, Kind, REPEATABLE_FOR, StepError, StepStatus, StoredStep, cut, is_default,
+    job_name, key,
+};
 use super::messages::{Args, REPORT, Report};
 use super::replay::WOULD_REPEAT;
 use super::{cache, closed_tables, concurrency, restored, results, versions, warnings};
 use crate::api::runs::*;
 use crate::api::steps::StoreResultRequest;
 use crate::api::*;
-use crate::service::load;
 use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
-use crate::service::{classes, inbox, script, spans};
+use crate::service::{classes, inbox, load, script, spans};
 use futures::FutureExt;
 use guest::code::digest;
 use guest::effects::Effects;
@@ -24,8 +25,7 @@ use guest::reasons::{STEP_NOT_REACHED, TIME_LIMIT, TOO_BUSY};
 use guest::replies::{self, GuestService, Retriable};
 use guest::run::Guest;
 use sdk::prelude::*;
-use sdk::trace;
-use sdk::{JobState, Retry};
+use sdk::{JobState, Retry, trace};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,9 +1,13 @@
 //! The endpoints that describe, list, export, drop and restore databases.
 
-use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
-use super::tombstones::{self, Replaced};
-use super::{deletion, deletion_rows, migrations, misfits, schema_change, user_tables, vector_records, vector_upkeep};
+use super::conversion::migrations;
+use super::integrity::tombstones::Replaced;
+use super::integrity::{deletion_rows, misfits, tombstones, user_tables};
+use super::schema::catalog;
+use super::schema::catalog::{DATABASE, INCARNATION, RESTORE};
+use super::vectors::{vector_records, vector_upkeep};
+use super::{deletion, schema_change};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;

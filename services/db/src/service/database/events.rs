@@ -1,8 +1,7 @@
-//! Change events, which are sent to a table's topic and to its [declared triggers](super::triggers) in the commit that
+//! Change events, which are sent to a table's topic and to its [declared triggers](super::schema::triggers) in the commit that
 //! makes the change.
 
-use super::catalog;
-use super::schema::{Schema, Setter, TableSchema};
+use super::schema::{Schema, Setter, TableSchema, catalog};
 use crate::api::BAD_RECORD;
 use crate::service::record::stored::Record;
 use sdk::prelude::*;

@@ -1,109 +1,60 @@
 //! Databases: several tables in one entity, so that one command can change them all and test a rule against any.
 //!
-//! The entity of the database `shop` is `shop/`. It holds the [schema](catalog) and the running [deletions](deletion).
+//! The entity of the database `shop` is `shop/`. It holds the [schema](schema::catalog) and the running [deletions](deletion).
 //! Each table is a [section](sdk::Tx::section) with the rows of a standalone table that never spreads, so both kinds
 //! share the code for records, indexes, queries, search and watches. The id of a table is its name, `shop/orders`.
 //!
+//! Each module uses only those above it in this table.
+//!
 //! | Module | Job |
 //! |---|---|
-//! | [`schema`], [`schema_parser`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
-//! | [`typed_values`], [`typed_write`], [`typed_query`], [`typed_request`] | Apply the types of fields. |
-//! | [`nested_names`] | Finds undeclared names inside objects. |
-//! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
-//! | [`catalog`], [`deletion_rows`] | Store the schema and the progress of deletions. |
-//! | [`schema_change`], [`hazards`] | Set the schema, and bring the tables in line with it. |
 //! | [`limits`] | Bounds what one transaction reads and writes. |
-//! | [`declared`], [`old_names`], [`alteration`], [`defaults`] | Rename, backfill and drop fields. |
-//! | [`routing`] | Runs the requests of standalone tables in a section. |
-//! | [`submit`], [`transact`], [`transaction`] | Make writes, with [`fields`], [`checks`], [`selection`] and [`events`]. |
-//! | [`constraints`], [`references`], [`partial_index`] | Keep references and unique indexes intact. |
-//! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
-//! | [`watchers`] | Tells which changes concern a watcher. |
-//! | [`reads`], [`shortcut`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
-//! | [`misfits`], [`deletion`] | Check and delete records in the background. |
-//! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
-//! | [`rates`] | Limits how many records end users create in a period. |
-//! | [`vector_schema`], [`vector_records`], [`vector_upkeep`] | Declare a table's vectors, and keep them current. |
-//! | [`embedding`], [`near`] | Get vectors from the model, and search them. |
-//! | [`user_tables`], [`user_erasure`] | Guard the tables whose ids are users, and delete the records of deleted users. |
+//! | [`schema`] | Parses and stores a schema, resolves paths in it, and applies its types to queries. |
+//! | [`events`], [`screen`] | Publish changes; make the checks that need to know a request's sender. |
+//! | [`integrity`] | Keeps records in line with their schema and their references. |
+//! | [`vectors`] | Keeps a table's vectors current. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
-//! | [`migrations`] | Records migrations, and the restore that may have undone some. |
-//! | [`imports`] | Writes records from another system, and remembers their ids. |
+//! | [`rules`] | Evaluates rules and lookups for one end user. |
+//! | [`alteration`] | Renames, backfills and drops fields. |
+//! | [`reads`] | Runs queries and watches under the read rule. |
+//! | [`transaction`] | Makes writes. |
+//! | [`deletion`] | Deletes any number of records in steps. |
+//! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
+//! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
-pub mod address_use;
 pub mod admin;
-mod alteration;
-pub mod by_id;
-mod cascade;
-pub mod catalog;
-pub mod checks;
-pub mod conditions;
-mod constraints;
+pub mod alteration;
 pub mod conversion;
-mod cursors;
-pub mod declared;
-mod defaults;
 pub mod deletion;
-pub mod deletion_rows;
-mod embedding;
 pub mod events;
 mod examples;
-pub mod expand;
-pub mod expanded;
-mod failed_indexes;
-pub mod fields;
-mod hazards;
-mod imports;
+pub mod integrity;
 pub mod limits;
-mod marks;
-mod migrations;
-pub mod misfits;
-mod names;
-mod near;
-mod nested_names;
-mod old_names;
-mod partial_index;
-pub mod permissions;
-mod rates;
 pub mod reads;
-pub mod references;
-pub mod resolver;
-pub mod review;
 pub mod routing;
+pub mod rules;
 pub mod schema;
 pub mod schema_change;
-mod schema_parser;
-mod schema_syntax;
 mod screen;
-mod selection;
-pub mod shape;
-mod shortcut;
-pub mod submit;
-mod tombstones;
-pub mod transact;
 pub mod transaction;
-mod trial;
-mod triggers;
-mod typed_query;
-mod typed_request;
-mod typed_values;
-mod typed_write;
-mod user_erasure;
-mod user_tables;
-pub mod validator;
-mod vector_records;
-mod vector_schema;
-mod vector_upkeep;
-pub mod watchers;
+pub mod vectors;
 
-pub use shape::unknown_keywords;
+pub use schema::shape::unknown_keywords;
 
 use crate::api::*;
 use crate::service::live::interests;
 use crate::service::vector;
+use conversion::migrations;
+use deletion::{cascade, user_erasure};
+use integrity::{deletion_rows, marks, misfits, tombstones, user_tables};
+use reads::{near, shortcut, watchers};
+use rules::{address_use, permissions, trial};
+use schema::catalog;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
+use transaction::{imports, submit, transact};
+use vectors::{embedding, vector_upkeep};
 
 const MISSING: &[Reason] = &[NO_DATABASE, RESTORING];
 const TRANSACT_ERRORS: &[Reason] = &[

@@ -5,8 +5,13 @@
 
 use super::conversion::guard;
 use super::events::Events;
-use super::{catalog, deletion, imports, misfits, review, schema_change};
-use crate::api::{inner::*, *};
+use super::integrity::misfits;
+use super::rules::review;
+use super::schema::catalog;
+use super::transaction::imports;
+use super::{deletion, schema_change};
+use crate::api::inner::*;
+use crate::api::*;
 use crate::service::index::definition;
 use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;

@@ -1,9 +1,11 @@
 //! Sets the schema of a database, and brings its tables in line with it.
 
-use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
-use super::schema::{Schema, Source, TableSchema};
-use super::schema_syntax::bad;
-use super::{alteration, deletion, events, marks, misfits, partial_index, review, user_tables, vector_schema};
+use super::integrity::{marks, misfits, user_tables};
+use super::rules::review;
+use super::schema::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
+use super::schema::syntax::bad;
+use super::schema::{Schema, Source, TableSchema, partial_index, vector_schema};
+use super::{alteration, deletion, events};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};

@@ -1,9 +1,9 @@
 //! The [checks](sdk::screen) that the ingress makes for `db`, because they need to know a request's sender.
 
-use super::catalog;
-use super::declared::Declared;
-use super::schema::TableSchema;
-use crate::api::{inner::*, *};
+use super::schema::declared::Declared;
+use super::schema::{TableSchema, catalog};
+use crate::api::inner::*;
+use crate::api::*;
 use crate::service::table::kind::{Kind, is_name};
 use crate::service::unparsed::bodies;
 use sdk::screen::{Ingress, Release, Screen, Sender, ask};

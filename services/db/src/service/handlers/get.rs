@@ -2,7 +2,7 @@
 
 use super::reads;
 use crate::api::*;
-use crate::service::database::{by_id, expand};
+use crate::service::database::reads::{by_id, expand};
 use crate::service::unparsed::{Get, OneRecord};
 use sdk::EndUser;
 use sdk::prelude::*;

@@ -1,7 +1,8 @@
 //! The handler of `Search` with `near`. A text is embedded only after the table has admitted the caller and the query.
 
 use super::reads;
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
+use crate::api::*;
 use crate::service::access;
 use crate::service::query::page::page_size;
 use crate::service::record::field;

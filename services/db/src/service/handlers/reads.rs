@@ -2,9 +2,10 @@
 //!
 //! A `user` is the end user who reads. It is absent for an ordinary token.
 
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
+use crate::api::*;
 use crate::service::access;
-use crate::service::database::expand;
+use crate::service::database::reads::expand;
 use crate::service::query::merge::{self, Merged};
 use crate::service::query::page::page_size;
 use crate::service::query::{asked, groups, order};

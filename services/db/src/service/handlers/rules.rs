@@ -1,7 +1,9 @@
 //! The handlers that set and read the rules of a database's table.
 
-use crate::api::{inner::*, *};
-use crate::service::database::{catalog, routing};
+use crate::api::inner::*;
+use crate::api::*;
+use crate::service::database::routing;
+use crate::service::database::schema::catalog;
 use crate::service::table::kind::Target;
 use sdk::prelude::*;
 use serde_json::json;

@@ -4,9 +4,10 @@
 //! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before
 //! (P12), even if the table has been renamed, or dropped and created again, in the meantime.
 
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
+use crate::api::*;
 use crate::service::access;
-use crate::service::database::submit;
+use crate::service::database::transaction::submit;
 use crate::service::record::stored;
 use crate::service::table::kind::{Kind, Target};
 use crate::service::unparsed::bodies::{Apply, Batch, Transact, Write};

@@ -1,7 +1,7 @@
 //! Finds the tables that a query may read, and the fields that their definitions declare.
 
 use crate::api::*;
-use crate::service::database::declared::Declared;
+use crate::service::database::schema::declared::Declared;
 use crate::service::index::definition;
 use crate::service::record::field;
 use sdk::{Cx, Result};

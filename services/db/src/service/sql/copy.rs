@@ -5,9 +5,11 @@
 //! for all tables, the copy equals the snapshot of that step. Nothing is held between steps, so any replica can answer
 //! the next one. A table starts over if it was emptied, replaced or upgraded, or if its change log is too short.
 
-use crate::api::{inner::*, *};
-use crate::service::database::catalog::{self, INCARNATION};
-use crate::service::database::declared::Declared;
+use crate::api::inner::*;
+use crate::api::*;
+use crate::service::database::schema::catalog;
+use crate::service::database::schema::catalog::INCARNATION;
+use crate::service::database::schema::declared::Declared;
 use crate::service::record::stored::{self, RECORDS, Record, place};
 use crate::service::record::upgrades;
 use crate::service::table::head::{self, TableState};

@@ -4,7 +4,8 @@ mod columns;
 mod copy;
 mod memory;
 
-use crate::api::{inner::*, *};
+use crate::api::inner::*;
+use crate::api::*;
 use memory::{Extent, QueryMemory};
 use sdk::memory::no_memory;
 use sdk::prelude::*;

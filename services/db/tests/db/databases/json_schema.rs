@@ -1,7 +1,7 @@
 //! Tests of the validator.
 
 use super::*;
-use service_db::internals::database::validator::{Measure, Validator};
+use service_db::internals::database::schema::validator::{Measure, Validator};
 
 fn compiled(schema: &Value) -> Result<Validator, String> {
     Measure::of(schema).and_then(|_| Validator::new(schema))

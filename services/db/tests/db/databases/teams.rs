@@ -288,7 +288,8 @@ fn a_retry_returns_its_first_reply_even_after_the_member_is_removed() {
     let attempt = |id: &str| {
         let cx = s.cx().under(id);
         let mut calls = std::pin::pin!(async {
-            let first = database::submit::user_transact(cx.clone(), person("bob"), transaction.clone()).await?;
+            let first =
+                database::transaction::submit::user_transact(cx.clone(), person("bob"), transaction.clone()).await?;
             Ok::<_, sdk::Error>((
                 first,
                 internals::handlers::writes::create(cx.clone(), Some(person("bob")), single.clone()).await?,

@@ -1,11 +1,12 @@
 //! Writes converted records in the commit that moves their conversion's cursor.
 
-use super::guard;
 use super::state::{self, Conversion, QUEUE, has_value};
+use super::{guard, migrations};
 use crate::api::*;
-use crate::service::database::fields::{self, Data};
-use crate::service::database::schema::{Schema, TableSchema};
-use crate::service::database::{catalog, deletion_rows, marks, migrations, references, tombstones, vector_records};
+use crate::service::database::integrity::fields::Data;
+use crate::service::database::integrity::{deletion_rows, fields, marks, references, tombstones};
+use crate::service::database::schema::{Schema, TableSchema, catalog};
+use crate::service::database::vectors::vector_records;
 use crate::service::index::{definition, unique};
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::{CHANGES_KEPT, TableState};

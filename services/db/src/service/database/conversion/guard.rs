@@ -3,8 +3,9 @@
 use super::hold::Hold;
 use super::state::{self, Conversion, EARLIER, KEPT, QUEUE, has_value};
 use crate::api::*;
-use crate::service::database::declared::mentions;
-use crate::service::database::fields::{self, Data};
+use crate::service::database::integrity::fields;
+use crate::service::database::integrity::fields::Data;
+use crate::service::database::schema::declared::mentions;
 use crate::service::database::schema::{Schema, TableSchema};
 use sdk::prelude::*;
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 //! A running push takes a step every few seconds, even while it works on something else.
 
 use super::state::{self, Conversion};
-use crate::service::database::catalog;
+use crate::service::database::schema::catalog;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use std::time::Duration;

@@ -17,13 +17,13 @@
 mod batch;
 pub mod guard;
 pub mod hold;
+pub mod migrations;
 mod releases;
 mod state;
 mod survey;
 
-use super::catalog;
-use super::fields::Data;
-use super::schema::TableSchema;
+use super::integrity::fields::Data;
+use super::schema::{TableSchema, catalog};
 use crate::api::*;
 use crate::service::record::stored::{self, Record};
 use crate::service::record::upgrades;

@@ -3,7 +3,7 @@
 //! The *position* of a record is the version at which it was created.
 
 use crate::api::ConversionStatus;
-use crate::service::database::fields::Data;
+use crate::service::database::integrity::fields::Data;
 use crate::service::database::schema::TableSchema;
 use sdk::prelude::*;
 use serde_json::Value;

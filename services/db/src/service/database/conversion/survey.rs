@@ -2,9 +2,12 @@
 
 use super::batch::resolve;
 use super::state::{Conversion, has_value};
-use crate::api::{inner::*, *};
-use crate::service::database::fields::{self, Data};
-use crate::service::database::{catalog, schema::TableSchema, vector_records};
+use crate::api::inner::*;
+use crate::api::*;
+use crate::service::database::integrity::fields;
+use crate::service::database::integrity::fields::Data;
+use crate::service::database::schema::{TableSchema, catalog};
+use crate::service::database::vectors::vector_records;
 use crate::service::index::unique;
 use crate::service::record::document::Document;
 use sdk::prelude::*;

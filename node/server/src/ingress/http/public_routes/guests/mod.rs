@@ -20,7 +20,8 @@ use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use crate::telemetry::Observed;
 use axum::body::Body;
-use axum::http::{HeaderValue, header, request::Parts};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use guest::code::Piece;
 use guest::gateway::{Context, SERVICES};
@@ -29,14 +30,16 @@ use guest::visit::{SIGNAL, VISIT, Visit};
 use owners::RecentOwners;
 use sdk::Service;
 use sdk::public::{ANYBODY, NO_SUCH_LINK};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::Error;
 use wire::endpoint::property::Property;
+use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Error, error::reasons};
 
 /// The default time limit of a function or app, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);

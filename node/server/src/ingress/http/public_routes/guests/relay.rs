@@ -24,9 +24,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
+use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Outcome, error::reasons};
+use wire::{Endpoint, Error, Outcome};
 
 /// Takes the place of [`TIME`] for a guest with a longer time limit, which its own node enforces.
 const LONG_TIME: Duration = TIME_MAX.saturating_add(Duration::from_secs(1));

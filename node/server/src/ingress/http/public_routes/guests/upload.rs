@@ -13,7 +13,8 @@ use guest::http::BODY_BYTES_MAX;
 use http_body_util::BodyExt;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
-use wire::{Error, error::reasons};
+use wire::Error;
+use wire::error::reasons;
 
 /// How long to wait for the end of a body of unknown length. After that, the guest starts with what has arrived.
 const WHOLE_BODY_WAIT: Duration = Duration::from_millis(250);

@@ -1,0 +1,19 @@
+//! Keeps stored records in line with their schema and with each other. Transactions, conversions and deletions share it.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`fields`], [`typed_write`] | Compute the fields of a written record, and apply their types. |
+//! | [`references`], [`failed_indexes`] | Follow references, and guard a unique index that could not be built. |
+//! | [`marks`], [`deletion_rows`], [`tombstones`] | Store running deletions, and guard the ids of deleted records. |
+//! | [`user_tables`] | Guards the tables whose ids are users. |
+//! | [`misfits`] | Checks stored records in the background. |
+
+pub mod deletion_rows;
+pub mod failed_indexes;
+pub mod fields;
+pub mod marks;
+pub mod misfits;
+pub mod references;
+pub mod tombstones;
+pub mod typed_write;
+pub mod user_tables;

@@ -1,0 +1,85 @@
+//! The query behind `Search` with `near`. It applies the read rule and makes the whole page in one snapshot.
+
+use crate::api::inner::*;
+use crate::api::*;
+use crate::service::database::reads;
+use crate::service::database::rules::conditions;
+use crate::service::database::rules::conditions::Asked;
+use crate::service::database::rules::permissions::Visibility;
+use crate::service::database::vectors::vector_records;
+use crate::service::query::merge::PAGE_BYTES;
+use crate::service::query::{NEVER, nearest};
+use crate::service::record::{stored, upgrades};
+use crate::service::vector::{STATE, State, values};
+use sdk::prelude::*;
+
+pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: FindNearestRequest) -> Result<Nearest> {
+    let reader = bindings.reader.as_ref();
+    let (schema, name) = reads::open(view, &step.part, reader)?;
+    let written_fields = step.fields.clone();
+    let step = schema.request(&name, step);
+    let Asked { query, warnings, .. } =
+        conditions::of_read(view, &name, &step, &bindings, &mut Visibility::new(&schema, reader))?;
+    let section = view.read_section(&name);
+    let Some((table, state)) = schema.tables.get(&name).zip(section.get(&STATE)?.filter(|state| state.is_declared))
+    else {
+        return Err(NO_SEARCH.because("near: the table has no vectors: declare `vector` in its definition"));
+    };
+    let mut reply = Nearest::default().warnings(warnings);
+    if reader.is_none() {
+        reply.waiting = (state.expected() + state.refused) as i32;
+        reply.warnings.extend(failures(&state));
+    }
+
+    let vector = values::from_bytes(&vector);
+    let is_of_text = vector.is_empty() || !model.is_empty();
+    if is_of_text && !state.is_embedded {
+        let why = "near: the table is given its vectors, so their model is unknown: pass a vector, and not a text";
+        return Err(BAD_VECTOR.because(why));
+    }
+    if !is_of_text && state.dimensions != 0 {
+        values::check_dimensions(vector.len(), state.dimensions)
+            .map_err(|why| BAD_VECTOR.because(format!("near: {why}")))?;
+    }
+    if query == NEVER || state.count == 0 {
+        return Ok(reply);
+    }
+    if vector.is_empty() {
+        return Ok(reply.needs_vector(true).limits(table.search_limits.clone()));
+    }
+    if is_of_text && (&state.model, state.dimensions) != (&model, vector.len()) {
+        return Ok(reply.has_other_model(true));
+    }
+
+    let found = nearest::find(&section, &state, &query, &vector, step.want as usize)?;
+    let upgrades = upgrades::of(&section)?;
+    let mut bytes = 0;
+    for (score, position) in found.page {
+        let record = stored::row_at(&section, position)?.upgraded(&upgrades)?;
+        let mut document = record.document()?;
+        if let Some(field) = vector_records::asked(table, &step.fields) {
+            vector_records::add(&section, field, position, &mut document.data)?;
+        }
+        let json = wire::exact::print(table.declared.shown(document, &written_fields).to_string());
+        bytes += json.len();
+        if bytes > PAGE_BYTES {
+            return Err(
+                BAD_PAGE.because("limit: the records would have over 4 MiB: ask for fewer, or for fewer fields")
+            );
+        }
+        reply.records.push(json);
+        reply.versions.push(record.version);
+        // The vectors have about seven digits.
+        reply.scores.push((score * 1e6).round() / 1e6);
+    }
+    Ok(reply.examined(found.examined as i32))
+}
+
+fn failures(state: &State) -> impl Iterator<Item = String> {
+    let paused = state.pause.as_ref().filter(|_| state.waiting > 0).map(|pause| {
+        format!("near: embedding is paused with {} waiting, because the model fails with {}", state.waiting, pause.why)
+    });
+    let refused = (state.refused > 0)
+        .then(|| format!("near: records that could not get a vector: {}. DescribeDatabase shows why", state.refused));
+    paused.into_iter().chain(refused)
+}

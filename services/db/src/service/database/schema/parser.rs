@@ -1,0 +1,329 @@
+//! Parses a schema as it was written into the form that calls use.
+
+use super::declared::Declared;
+use super::rates::{self, WrittenLimits};
+use super::shape::{self, Shape};
+use super::syntax::{NAME_BYTES_MAX, bad, top_level};
+use super::triggers::{self, Triggers};
+use super::validator::{Defaults, Measure};
+use super::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required, partial_index, vector_schema};
+use crate::api::inner::*;
+use crate::api::*;
+use crate::service::index::{definition, postings};
+use crate::service::query::lookup::Lookup;
+use crate::service::query::released_text;
+use crate::service::query::rule::{self, User};
+use crate::service::record::field;
+use crate::service::table::kind::is_name;
+use sdk::prelude::*;
+use serde::de::IgnoredAny;
+use serde_json::{Map, Value};
+use service_support_query::field_types::{self, TableTypes};
+use std::collections::{BTreeMap, BTreeSet};
+
+const TABLES_MAX: usize = 100;
+const LOOKUPS_MAX: usize = 32;
+/// The most indexes of a table, including those for references, lookups and search.
+const ALL_INDEXES_MAX: usize = 16;
+const PATTERNS_MAX: usize = 64;
+const RULE_BYTES_MAX: usize = 4096;
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Definition {
+    schema: Option<Value>,
+    rules: WrittenRules,
+    fields: BTreeMap<String, String>,
+    indexes: Vec<WrittenIndex>,
+    references: BTreeMap<String, String>,
+    search: Vec<String>,
+    topic: String,
+    triggers: Triggers,
+    ids: Option<String>,
+    limits: WrittenLimits,
+    vector: Option<Value>,
+    // [`Declared`] reads these.
+    #[serde(rename = "renamed")]
+    _renamed: IgnoredAny,
+    #[serde(rename = "backfill")]
+    _backfill: IgnoredAny,
+    #[serde(rename = "dropped")]
+    _dropped: IgnoredAny,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct WrittenRules {
+    read: String,
+    create: String,
+    update: String,
+    delete: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct WrittenIndex {
+    fields: Vec<String>,
+    unique: bool,
+    #[serde(rename = "where")]
+    condition: Option<String>,
+}
+
+impl Schema {
+    pub fn parse(source: Source) -> Result<Schema> {
+        if source.tables.len() + source.left_out.len() > TABLES_MAX {
+            return Err(bad("tables", format!("a database has at most {TABLES_MAX} tables")));
+        }
+        if source.lookups.len() > LOOKUPS_MAX {
+            return Err(bad("lookups", format!("a database has at most {LOOKUPS_MAX} lookups")));
+        }
+        let mut declared = BTreeMap::new();
+        for (name, definition) in &source.tables {
+            let retired = source.retired.get(name).cloned().unwrap_or_default();
+            declared
+                .insert(name.clone(), Declared { retired, ..Declared::parse(&format!("tables.{name}"), definition)? });
+        }
+        let types = field_types::compile(&source.tables);
+        let mut parser = Parser { source: &source, types, declared, warnings: vec![], patterns: BTreeSet::new() };
+        let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
+        for (name, text) in &source.lookups {
+            lookups.insert(name.clone(), parser.lookup(name, text)?);
+        }
+        for (name, definition) in &source.tables {
+            tables.insert(name.clone(), parser.table(name, definition, &lookups)?);
+        }
+        let left_out = |name| format!("tables.{name}: is left out of the schema, but keeps its records until dropped");
+        let mut warnings = parser.warnings;
+        warnings.extend(source.left_out.iter().map(left_out));
+        Ok(Schema { source, lookups, tables, warnings, nothing_declared: Declared::default() })
+    }
+}
+
+struct Parser<'a> {
+    source: &'a Source,
+    types: BTreeMap<String, TableTypes>,
+    declared: BTreeMap<String, Declared>,
+    warnings: Vec<String>,
+    patterns: BTreeSet<String>,
+}
+
+impl Parser<'_> {
+    fn known_table(&self, place: &str, written: &str) -> Result<String> {
+        let name = normalized(written);
+        if !self.source.tables.contains_key(&name) {
+            return Err(bad(place, format!("the schema has no table {written}")));
+        }
+        Ok(name)
+    }
+
+    fn lookup(&self, name: &str, text: &Value) -> Result<Lookup> {
+        let place = format!("lookups.{name}");
+        if !is_name(name) || name.contains('-') || name.starts_with(|c: char| c.is_ascii_digit()) || name == "user" {
+            return Err(bad(&place, "the name must be a word of letters, digits and _, other than user"));
+        }
+        let text = text.as_str().filter(|text| text.len() <= RULE_BYTES_MAX);
+        let text = text.ok_or_else(|| bad(&place, format!("must be a string of at most {RULE_BYTES_MAX} bytes")))?;
+        let mut lookup = Lookup::parse(text).map_err(|error| bad(&place, error.detail))?;
+        let own = self.known_table(&place, &lookup.table)?;
+        for (table, definition) in &self.source.tables {
+            for (field, to) in definition["references"].as_object().into_iter().flatten() {
+                let to = to.as_str().and_then(|to| to.split_whitespace().next()).map(normalized);
+                for field in self.declared[table].names(field) {
+                    lookup.links.extend((*table == own).then(|| field.to_string()));
+                    lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
+                }
+            }
+        }
+        Ok(lookup)
+    }
+
+    fn rule(&mut self, place: &str, text: &str) -> Result<String> {
+        if text.len() > RULE_BYTES_MAX {
+            return Err(bad(place, format!("a rule has at most {RULE_BYTES_MAX} bytes")));
+        }
+        let names: Vec<&str> = self.source.lookups.keys().map(String::as_str).collect();
+        rule::parse(text.trim(), &User::default(), &names)
+            .map_err(|error| BAD_SCHEMA.because(released_text::at_field(&error, place)))?;
+        for (name, written) in &self.source.lookups {
+            let lookup = written.as_str().and_then(|written| Lookup::parse(written).ok());
+            let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());
+            if keeps_case && rule::looks_up_address(text, &names, name) {
+                self.warnings.push(format!(
+                    "{place}: $user.email is in lower case, so values of ${name} with capitals never match. Put the \
+                     lookup's field in lower(), as in invites.lower(email)"
+                ));
+            }
+        }
+        Ok(text.trim().into())
+    }
+
+    fn table(&mut self, name: &str, written: &Value, lookups: &BTreeMap<String, Lookup>) -> Result<TableSchema> {
+        let place = format!("tables.{name}");
+        if !written.is_object() {
+            return Err(bad(&place, "must be an object"));
+        }
+        let Definition {
+            schema, rules, fields, indexes, references, search, topic, triggers, ids, limits, vector, ..
+        } = Definition::deserialize(written).map_err(|why| bad(&place, why))?;
+        if topic.len() > NAME_BYTES_MAX {
+            return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
+        }
+        let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
+        table.create_limits = rates::parse(&format!("{place}.limits.create"), limits.create)?;
+        table.search_limits = rates::parse_search(&format!("{place}.limits.search"), limits.search)?;
+        table.types = self.types.remove(name).unwrap_or_default();
+        table.ids_are_users = match ids.as_deref() {
+            None => false,
+            Some("users") => true,
+            Some(_) => return Err(bad(&format!("{place}.ids"), "must be \"users\", or be left out")),
+        };
+        self.measure(&format!("{place}.schema"), table.json_schema.as_ref())?;
+        table.declared = self.declared[name].clone();
+        table.triggers = triggers::parse(&format!("{place}.triggers"), triggers, &table.declared)?;
+        if table.ids_are_users && table.has_integer_ids() {
+            return Err(bad(
+                &format!("{place}.ids"),
+                "the ids of users are text, but the JSON Schema declares integers",
+            ));
+        }
+        let names = fields.keys().chain(references.keys());
+        table.declared.admitted = names.map(|name| table.declared.current(name).into()).collect();
+        if let Some(schema) = &mut table.json_schema {
+            self.warn_of_unlisted(&place, &table.declared, schema);
+            table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
+        }
+        imply_backfills(&mut table);
+        let earlier_warnings = self.warnings.len();
+        table.rules = Rules::default()
+            .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
+            .create(self.rule(&format!("{place}.rules.create"), &rules.create)?)
+            .update(self.rule(&format!("{place}.rules.update"), &rules.update)?)
+            .delete(self.rule(&format!("{place}.rules.delete"), &rules.delete)?);
+        table.rule_warnings = self.warnings[earlier_warnings..].to_vec();
+        for (field, text) in table.declared.by_current_name(&format!("{place}.fields"), fields)? {
+            let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
+            table.fields.insert(field, setter);
+        }
+        for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
+            let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
+            table.references.insert(field, reference);
+        }
+        add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
+        if let Some(vector) = vector {
+            table.vector = Some(vector_schema::parse(&format!("{place}.vector"), &vector, &table)?);
+        }
+        Ok(table)
+    }
+
+    fn warn_of_unlisted(&mut self, place: &str, declared: &Declared, schema: &Value) {
+        let listed: Vec<&str> = Shape(schema).names(&[]).into_iter().map(|name| declared.current(name)).collect();
+        for name in declared.targets().into_iter().chain(declared.backfill.keys()) {
+            if !listed.is_empty() && !listed.contains(&name.as_str()) && !declared.dropped.contains(name) {
+                self.warnings.push(format!("{place}: records get the field {name}, which the JSON Schema lacks"));
+            }
+        }
+    }
+
+    fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
+        let Some(schema) = schema else { return Ok(()) };
+        let measure = Measure::of(schema).map_err(|why| bad(place, why))?;
+        if measure.has_format && shape::has_unenforced_format(schema) {
+            self.warnings.push(format!(
+                "{place}: format is only an annotation, except for the date or date-time of a field. Use pattern to \
+                 enforce one"
+            ));
+        }
+        self.patterns.extend(measure.patterns);
+        if self.patterns.len() > PATTERNS_MAX {
+            return Err(bad(place, format!("a database has at most {PATTERNS_MAX} different patterns")));
+        }
+        Ok(())
+    }
+
+    fn setter(&mut self, place: &str, field: &str, text: &str) -> Result<Setter> {
+        top_level(place, field)?;
+        Ok(match text.trim() {
+            "fixed" => Setter::Fixed,
+            "server" => Setter::Server,
+            "creator" => Setter::Creator,
+            "created_at" => Setter::CreatedAt,
+            "updated_at" => Setter::UpdatedAt,
+            rule => Setter::Rule(self.rule(place, rule).map_err(|error| {
+                let detail = format!("{}. Give fixed, server, creator, created_at, updated_at or a rule", error.detail);
+                Error { detail, ..error }
+            })?),
+        })
+    }
+
+    fn reference(&self, place: &str, from: &TableSchema, field: &str, text: &str) -> Result<Reference> {
+        let (table, on_delete) = match text.split_whitespace().collect::<Vec<_>>()[..] {
+            [table] | [table, "restrict"] => (table, OnDelete::Restrict),
+            [table, "cascade"] => (table, OnDelete::Cascade),
+            [table, "unset"] => (table, OnDelete::Unset),
+            _ => return Err(bad(place, "must be a table followed by restrict, cascade or unset")),
+        };
+        if on_delete == OnDelete::Unset && from.json_schema.as_ref().is_some_and(|schema| is_required(schema, field)) {
+            return Err(bad(place, "a required field cannot be unset"));
+        }
+        Ok(Reference { table: self.known_table(place, table)?, on_delete, path: top_level(place, field)? })
+    }
+}
+
+/// Makes each top-level default a backfill, unless the definition has another.
+fn imply_backfills(table: &mut TableSchema) {
+    let mut filled = Map::new();
+    table.fill_defaults(&mut filled, Defaults::All);
+    filled.shift_remove("id");
+    table.declared.implied =
+        filled.keys().filter(|name| !table.declared.backfill.contains_key(*name)).cloned().collect();
+    filled.append(&mut table.declared.backfill);
+    table.ids_as_text(&mut filled);
+    table.declared.backfill = filled;
+}
+
+/// Adds the indexes that the definition lists, and then those that lookups and references need.
+fn add_indexes(
+    table: &mut TableSchema,
+    listed: &[WrittenIndex],
+    search: &[String],
+    lookups: &BTreeMap<String, Lookup>,
+) -> Result<()> {
+    let (mut for_queries, mut seen) = (vec![], BTreeSet::new());
+    for index in listed {
+        let written = table.declared.keys(&definition::name(&index.fields, index.unique)?);
+        let mut name = table.index_name(&written);
+        if let Some(condition) = &index.condition {
+            for_queries.push(name.clone());
+            name = partial_index::name(table, &name, index.unique, condition)?;
+        }
+        // A definition may list both `at` and `instant(at)`, which are one index only if `at` is declared as a time.
+        if !seen.insert((written, name.clone())) {
+            return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
+        }
+        table.indexes.push((name, index.unique));
+    }
+    // Queries never read a partial index, so they get an ordinary one.
+    for_queries.into_iter().for_each(|name| table.need_index(name));
+    for lookup in lookups.values() {
+        if let Some(name) = lookup.index().filter(|_| normalized(&lookup.table) == table.name) {
+            table.need_index(table.index_name(&name));
+        }
+    }
+    for path in table.references.values().map(|reference| reference.path.clone()).collect::<Vec<_>>() {
+        if !table.indexes.iter().any(|(name, _)| definition::leads_with(name, &path)) {
+            table.need_index(definition::name(&[path], false)?);
+        }
+    }
+    if table.has_integer_ids() {
+        table.need_index("integer(id)".into());
+    }
+    if !search.is_empty() {
+        let fields = search.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
+        table.search = postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))))?;
+    }
+    if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
+        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");
+        return Err(BAD_SCHEMA.because(why));
+    }
+    Ok(())
+}
