@@ -9,6 +9,7 @@
 // tidy: cycle because the signatures of these modules refer to each other
 
 mod audit;
+mod backoff;
 pub mod blob;
 mod bus;
 mod compute;
@@ -59,6 +60,7 @@ mod tx;
 #[cfg(test)]
 mod tests;
 
+pub use backoff::Backoff;
 pub use bus::{Bus, Listener, SLOW_READER};
 pub use cx::Cx;
 pub use end_user::{Audience, EndUser};

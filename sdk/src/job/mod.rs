@@ -14,7 +14,7 @@ mod row;
 mod work;
 
 use crate::runtime::JobFn;
-use crate::{Cx, Read, Request, Result, Tx};
+use crate::{Backoff, Cx, Read, Request, Result, Tx};
 pub(crate) use events::add;
 pub use events::waits_for_account;
 pub use failure::is_account_blocked;
@@ -51,6 +51,11 @@ impl Retry {
     /// Retries once for each of `waits`, after that delay.
     pub fn after(waits: &[Duration]) -> Retry {
         Retry { waits_ms: waits.iter().map(|wait| wait.as_millis() as u64).collect() }
+    }
+
+    /// Retries this many times, after the waits of `backoff`.
+    pub fn backing_off(backoff: Backoff, retries: usize) -> Retry {
+        Retry::after(&Vec::from_iter(backoff.waits().take(retries)))
     }
 }
 

@@ -95,7 +95,8 @@ fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &
                 .map(|live| live.spec.to_object())
                 .filter(|value| !value.is_empty());
             let is_built_in = built_in.is_some() || kind.is_file_rules();
-            let mut value = diff::without_defaults(live.spec.to_object(), &built_in.unwrap_or_else(|| defaults(kind)));
+            let mut value =
+                diff::without_defaults(live.spec.to_object(), &built_in.unwrap_or_else(|| defaults(kind, &live.spec)));
             if kind == Kind::SignIn {
                 // These are on unless they are set, so `false` must stay.
                 value.extend(
@@ -121,9 +122,10 @@ fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &
 }
 
 /// Returns the default values that are not zero or empty.
-fn defaults(kind: Kind) -> Object {
+fn defaults(kind: Kind, spec: &Spec) -> Object {
+    let attempts = if spec.group().webhook_url.is_empty() { 5 } else { 36 };
     let defaults: &[(&str, u32)] = match kind {
-        Kind::Group => &[("max_attempts", 5), ("backoff_ms", 1000), ("max_backoff_ms", 3_600_000)],
+        Kind::Group => &[("max_attempts", attempts), ("backoff_ms", 1000), ("max_backoff_ms", 3_600_000)],
         Kind::Function | Kind::Workflow => &[("timeout", 30), ("memory", 128)],
         Kind::Actor => &[("timeout", 10), ("memory", 128)],
         _ => &[],

@@ -16,8 +16,8 @@ const RUNS_AT_ONCE: usize = 8;
 /// Starts the job. A migration sets a timer for this command in the entity of each workflow's class.
 pub fn begin(tx: &mut Tx, _: BeginAdoptionRequest) -> Result<Done> {
     let request = AdoptPinsRequest { name: workflow_name(tx.key()).unwrap_or_default().into() };
-    let waits: Vec<_> = (0..17).map(|doublings| Duration::from_secs(1 << doublings)).collect();
-    tx.start(JOB, request, Retry::after(&waits)).map(|_| Done {})
+    let backoff = sdk::Backoff::new(Duration::from_secs(1), 2, Duration::MAX);
+    tx.start(JOB, request, Retry::backing_off(backoff, 17)).map(|_| Done {})
 }
 
 pub async fn run(job: Job, AdoptPinsRequest { name }: AdoptPinsRequest) -> Result<()> {

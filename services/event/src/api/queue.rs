@@ -16,7 +16,7 @@ wire::api_types! {
         /// The name of the group.
         #[schemars(transform = GROUP.on())]
         pub group: String,
-        /// How many attempts an event gets before it becomes a dead letter. The default for a new group is 5.
+        /// How many attempts an event gets before it becomes a dead letter. The default is 5, or 36 with a webhook.
         #[schemars(transform = Bound::range(1, 1000).on())]
         pub max_attempts: Option<i32>,
         /// The milliseconds between an event's first failure and its second attempt. The back-off doubles with each

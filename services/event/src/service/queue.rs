@@ -29,6 +29,7 @@ pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGro
     }
     let max_attempts = req.max_attempts.map_or(old.max_attempts, i32::unsigned_abs);
     work.queue.policy = Some(Policy { max_attempts, backoff_ms, max_backoff_ms });
+    let max_attempts = work.queue.policy().max_attempts;
     work.end()?;
     Ok(ConfigureGroupResponse {
         max_attempts: max_attempts as i32,
@@ -90,7 +91,7 @@ fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Resul
     let (queue, trigger) = (view.get_at(&QUEUES, name)?.unwrap_or_default(), view.get_at(&TRIGGERS, name)?);
     let end = trigger.as_ref().map_or(u64::MAX, Trigger::wanted_before).min(log.next);
     let unread = end.saturating_sub(progress.next.max(log.first));
-    let policy = queue.policy.unwrap_or_default();
+    let policy = queue.policy();
     Ok(GroupState {
         name: names::shown(name),
         consumers: trigger.as_ref().map_or(progress.members as i32, |trigger| trigger.consumers.len() as i32),

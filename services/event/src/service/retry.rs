@@ -55,11 +55,11 @@ impl GroupTx<'_, '_> {
         self.keep_copy(open.seq)?;
         let origin = origin_of(self.tx, &self.group, open.seq)?;
         self.protect(&open, &origin)?;
-        let policy = self.queue.policy.unwrap_or_default();
+        let policy = self.queue.policy();
         // If the attempt timed out, the time spent waiting for its acknowledgement counts towards the back-off.
         let waited = if failure.reason == FailureReason::TimedOut { open.ack_wait } else { 0 };
         let factor = if names::is_trigger(&self.group) { 4 } else { 2 };
-        let back_off = policy.back_off(open.tries, factor).saturating_sub(Duration::from_secs(waited.into()));
+        let back_off = policy.backoff(factor).after(open.tries).saturating_sub(Duration::from_secs(waited.into()));
         let delay = match failure.next {
             NextAttempt::BackOff => Some(back_off),
             NextAttempt::NotWithin(time) => Some(back_off.max(time)),

@@ -2,6 +2,7 @@
 
 use crate::api::*;
 use crate::trigger::SubscribeRequest;
+use sdk::Backoff;
 use sdk::prelude::*;
 use std::time::Duration;
 
@@ -9,11 +10,14 @@ use std::time::Duration;
 pub static QUEUES: Table<String, Queue> = Table::new("queues");
 
 /// With the default back-off of a trigger, this many attempts take a little more than a day.
-const ATTEMPTS_IN_A_DAY: u32 = 31;
+const TRIGGER_ATTEMPTS: u32 = 31;
+/// The same for a webhook, whose back-off grows more slowly.
+const WEBHOOK_ATTEMPTS: u32 = 36;
 
 /// How often and how soon a group tries an event again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
+    /// It is 0 if nobody has chosen it. [`Queue::policy`] then gives the default.
     pub max_attempts: u32,
     pub backoff_ms: u32,
     pub max_backoff_ms: u32,
@@ -21,7 +25,7 @@ pub struct Policy {
 
 impl Default for Policy {
     fn default() -> Policy {
-        Policy { max_attempts: TRIES_MAX, backoff_ms: 1000, max_backoff_ms: 3_600_000 }
+        Policy { max_attempts: 0, backoff_ms: 1000, max_backoff_ms: 3_600_000 }
     }
 }
 
@@ -32,16 +36,16 @@ impl Policy {
         let settings = &member.settings;
         let or = |value: i32, default: u32| if value == 0 { default } else { value.unsigned_abs() };
         let usual = Policy::default();
-        let attempts = if member.outlasts_outages() { ATTEMPTS_IN_A_DAY } else { 1 };
+        let attempts = if member.outlasts_outages() { TRIGGER_ATTEMPTS } else { 1 };
         let backoff_ms = or(settings.backoff_ms, usual.backoff_ms);
         let max_backoff_ms = or(settings.max_backoff_ms, usual.max_backoff_ms.max(backoff_ms));
         Policy { max_attempts: or(settings.max_attempts, attempts), backoff_ms, max_backoff_ms }
     }
 
-    /// Returns the back-off after an event has failed `failures` times. Each failure multiplies it by `factor`.
-    pub fn back_off(&self, failures: u32, factor: u64) -> Duration {
-        let grown = factor.saturating_pow(failures.saturating_sub(1)).saturating_mul(self.backoff_ms.into());
-        Duration::from_millis(grown.min(self.max_backoff_ms.into()))
+    /// Returns its waits, which each failure multiplies by `factor`.
+    pub fn backoff(&self, factor: u32) -> Backoff {
+        let [first, longest] = [self.backoff_ms, self.max_backoff_ms].map(|ms| Duration::from_millis(ms.into()));
+        Backoff::new(first, factor, longest)
     }
 }
 
@@ -68,4 +72,15 @@ pub struct Queue {
     pub waiting: u64,
     /// The number of the group's rows in [`DEAD`].
     pub dead: u64,
+}
+
+impl Queue {
+    /// Returns the policy that applies, with the defaults for what has not been configured.
+    pub fn policy(&self) -> Policy {
+        let mut policy = self.policy.unwrap_or_default();
+        if policy.max_attempts == 0 {
+            policy.max_attempts = if self.webhook.is_some() { WEBHOOK_ATTEMPTS } else { TRIES_MAX };
+        }
+        policy
+    }
 }

@@ -103,6 +103,22 @@ fn a_failed_post_is_retried_before_later_events_with_its_key_until_it_becomes_a_
 }
 
 #[test]
+fn a_webhook_is_retried_for_a_day_unless_its_attempts_are_set() {
+    // The other fields of `ConfigureGroup` leave the default alone.
+    for (max_attempts, dead_letters) in [(None, 0), (Some(5), 1)] {
+        let events = events();
+        events.call(ConfigureGroupRequest::default().topic(topic()).group(group()).max_attempts(max_attempts)).unwrap();
+        events.call(webhook()).unwrap();
+        answer(&events, 503);
+        publish(&events, "a");
+        (0..24 * 60).for_each(|_| events.advance(MS * 60_000));
+        answer(&events, 200);
+        events.advance(DAY);
+        assert_eq!((state(&events).lag, state(&events).dead_letters), (0, dead_letters));
+    }
+}
+
+#[test]
 fn a_webhook_continues_after_events_that_were_blocked_by_their_key_have_expired() {
     let events = events();
     configure(&events, 3, 6 * 86_400_000, 6 * 86_400_000);

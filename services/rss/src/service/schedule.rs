@@ -50,8 +50,8 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Nothing> {
 
 pub fn failed(tx: &mut Tx, req: FailedRequest) -> Result<Nothing> {
     let Some(feed) = finishing(tx, req.run)? else { return Ok(Nothing {}) };
-    let wait = BACKOFF.saturating_mul(2_u32.saturating_pow(feed.failures)).max(seconds(req.retry_after));
     let (failures, last_error) = (feed.failures.saturating_add(1), truncate(req.why, 512));
+    let wait = sdk::Backoff::new(BACKOFF, 2, Duration::MAX).after(failures).max(seconds(req.retry_after));
     finish(tx, StoredFeed { failures, last_error, ..feed }, wait)
 }
 

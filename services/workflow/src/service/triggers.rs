@@ -8,10 +8,10 @@ use crate::api::*;
 use guest::gateway::{Context, Invoker};
 use guest::logs;
 use guest::triggers::*;
-use sdk::Retry;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
+use sdk::{Backoff, Retry};
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
@@ -61,8 +61,7 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     let Some(time) = advance_schedule(tx, &schedule, req.clone())? else { return Ok(Done {}) };
     let fire = FireRequest { name: req.name, time };
     // These retry delays add up to four days. The job of the next scheduled time replaces this one.
-    let waits: Vec<_> = std::iter::successors(Some(BLOCKED_WAIT), |wait| Some(*wait + *wait / 10)).take(99).collect();
-    tx.start(SCHEDULE, fire, Retry::after(&waits)).map(|_| Done {})
+    tx.start(SCHEDULE, fire, Retry::backing_off(Backoff::gradual(BLOCKED_WAIT), 99)).map(|_| Done {})
 }
 
 pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {

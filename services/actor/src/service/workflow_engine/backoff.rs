@@ -2,24 +2,25 @@
 
 use super::journal::*;
 use guest::retries::is_refusal;
+use sdk::Backoff;
 use sdk::prelude::*;
 use std::time::Duration;
 
 /// The most retries that a step can ask for.
 const RETRIES_MAX: u32 = 20;
 /// A back-off doubles up to this value or its first one, whichever is greater.
-const BACKOFF_SECONDS_MAX: f64 = 3600.0;
+const BACKOFF_MAX: Duration = Duration::from_hours(1);
 /// The outage that a step outlasts by default, and the retries that the default back-off needs for it.
-const OUTAGE_SECONDS: f64 = 86_400.0;
+const OUTAGE: Duration = Duration::from_hours(24);
 const OUTAGE_RETRIES_MAX: u32 = 35;
 
 /// Returns how long a step that has just failed waits for its next attempt.
 pub(super) fn backoff(step: &StoredStep, now: Time) -> Duration {
     // A step is not repeated once its request ids may have expired, so a long wait leaves an hour for each retry.
-    let retries_left = f64::from(step.policy.most_retries() + 1 - step.failures);
-    let time_left = now.until(step.started.unwrap_or(now).plus(REPEATABLE_FOR)).as_secs_f64();
-    let longest = (time_left - retries_left * BACKOFF_SECONDS_MAX).max(BACKOFF_SECONDS_MAX);
-    Duration::try_from_secs_f64(step.policy.seconds_after(step.failures).min(longest)).unwrap_or_default()
+    let retries_left = step.policy.most_retries() + 1 - step.failures;
+    let time_left = now.until(step.started.unwrap_or(now).plus(REPEATABLE_FOR));
+    let longest = time_left.saturating_sub(BACKOFF_MAX * retries_left).max(BACKOFF_MAX);
+    step.policy.backoff().after(step.failures).min(longest)
 }
 
 impl Policy {
@@ -33,18 +34,17 @@ impl Policy {
         if !self.outlasts_outages {
             return asked;
         }
-        let seconds_of = |retries: u32| (1..=retries).map(|failures| self.seconds_after(failures)).sum::<f64>();
-        (asked..OUTAGE_RETRIES_MAX).find(|retries| seconds_of(*retries) >= OUTAGE_SECONDS).unwrap_or(OUTAGE_RETRIES_MAX)
+        self.backoff().retries_to_outlast(OUTAGE, OUTAGE_RETRIES_MAX).max(asked)
     }
 
-    fn seconds_after(&self, failures: u32) -> f64 {
-        let first = self.backoff_seconds;
-        (first * (1_u64 << (failures - 1)) as f64).min(first.max(BACKOFF_SECONDS_MAX))
+    fn backoff(&self) -> Backoff {
+        let first = Duration::try_from_secs_f64(self.backoff_seconds.max(0.0)).unwrap_or(Duration::MAX);
+        Backoff::new(first, 2, first.max(BACKOFF_MAX))
     }
 
     /// Returns whether [`backoff`] shortens a wait even if the attempts take no time.
     pub fn is_shortened(&self) -> bool {
-        self.backoff_seconds * f64::from(self.retries) + BACKOFF_SECONDS_MAX > REPEATABLE_FOR.as_secs_f64()
+        self.backoff_seconds * f64::from(self.retries) + BACKOFF_MAX.as_secs_f64() > REPEATABLE_FOR.as_secs_f64()
     }
 }
 

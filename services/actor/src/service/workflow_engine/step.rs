@@ -57,9 +57,9 @@ struct Output {
 }
 
 pub fn start(tx: &mut Tx, attempt: RunStepRequest) -> Result<()> {
-    let waits: Vec<_> = std::iter::successors(Some(FIRST_WAIT), |wait| Some(*wait + *wait / 10)).take(WAITS).collect();
     let given_up = EndStepRequest::default().entity(tx.key().into()).id(attempt.id.clone());
-    tx.start(&job_name(&attempt.id), attempt, Retry::after(&waits))?.if_failed(given_up)
+    tx.start(&job_name(&attempt.id), attempt, Retry::backing_off(sdk::Backoff::gradual(FIRST_WAIT), WAITS))?
+        .if_failed(given_up)
 }
 
 pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
