@@ -131,7 +131,7 @@ function declarations(document) {
     'import type { WorkerHandlers } from "./serving.js";',
     'export { Refusal, type Invocation } from "./serving.js";',
     'import type { ServiceFactory } from "./installations.js";',
-    'export type { RecordChange, TriggerHandler } from "./installations.js";',
+    'export type { RecordChange, ScheduleHandler, TriggerHandler } from "./installations.js";',
     'export type { EndpointContext, EndpointHandler, StreamHandler } from "./installations.js";\n',
     comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
     "export interface Installations {}\n",

@@ -38,6 +38,9 @@ export type RecordChange<Row, Op extends ChangeOp = ChangeOp> = {
 /** The function behind an endpoint with `on`. It has no user, so the calls of `asUser` fail. */
 export type TriggerHandler<Row, Op extends ChangeOp = ChangeOp> = (change: RecordChange<Row, Op>, context: EndpointContext) => unknown;
 
+/** The function behind an endpoint with `schedule`. `time` is when the call was due. */
+export type ScheduleHandler = (call: { time: string }, context: EndpointContext) => unknown;
+
 type Call<Request, Options, Result> = Record<never, never> extends Request
   ? (request?: Request, options?: Options) => Result
   : (request: Request, options?: Options) => Result;

@@ -20,7 +20,7 @@ import { endIdleWait, fireTimersWithoutCalls, reportTimers, scriptTimers, unhand
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
-import { answerChange, isChange, rejectionOfEvent } from "./trigger.js";
+import { answerChange, isChange, isScheduled, rejectionOfEvent, runTrigger } from "./trigger.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
@@ -179,6 +179,7 @@ async function invoke(entrypoint, flags, body) {
       if (module.exports?.retry === "afresh") await call(RETRY_AFRESH, "");
       const text = decode(body);
       if (isChange(text, requestHeaders)) return void (response = await answerChange(module.exports, text, environment()));
+      if (isScheduled(text, requestHeaders)) return void (response = await runTrigger(module.exports, environment().COMMONS_ENDPOINTS, JSON.parse(text)));
       return void (response = await answerEndpoint(module.exports, text));
     }
     const handler = findHandler(module.exports, entrypoint);

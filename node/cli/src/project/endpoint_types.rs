@@ -78,6 +78,11 @@ impl EndpointTypes {
         self.triggers += &format!("  {about}{name}: import(\"commons-client\").TriggerHandler<{record}, {ops}>;\n");
     }
 
+    pub fn add_scheduled(&mut self, name: &str, trigger: &Trigger) {
+        self.triggers +=
+            &format!("  {}{name}: import(\"commons-client\").ScheduleHandler;\n", comment(&trigger.summary));
+    }
+
     pub fn has_handlers(&self) -> bool {
         self.own.is_some()
     }

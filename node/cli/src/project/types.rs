@@ -102,7 +102,11 @@ impl Project {
             project.tables.iter().flat_map(|table| [table.type_name.clone(), format!("New{}", table.type_name)]);
         project.endpoints = EndpointTypes::of(file, taken.collect())?;
         for (name, trigger) in &file.root.triggers() {
-            if let Some(table) = project.tables.iter().find(|table| normal(&table.name) == normal(&trigger.on.table)) {
+            if trigger.schedule.is_given() {
+                project.endpoints.add_scheduled(name, trigger);
+            } else if let Some(table) =
+                project.tables.iter().find(|table| normal(&table.name) == normal(&trigger.on.table))
+            {
                 project.endpoints.add_trigger(name, trigger, &table.type_name);
             }
         }

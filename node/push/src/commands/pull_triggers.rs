@@ -12,7 +12,8 @@ use std::path::Path;
 /// The name and the declaration of each trigger, by the name of its function.
 pub(super) type Pulled = Map<(String, Trigger)>;
 
-/// Removes the triggers from `entries`, and their copies of `main` from `files`. It returns those that a table wakes.
+/// Removes the triggers from `entries`, and their copies of `main` from `files`. It returns those that a table or a
+/// schedule wakes.
 pub(super) fn take(entries: &mut Vec<Entry>, files: &mut Files) -> Pulled {
     let mut pulled = Pulled::new();
     for function in Vec::from_iter(entries.extract_if(.., |entry| entry.spec.code().is_declared_trigger())) {
@@ -29,6 +30,10 @@ pub(super) fn take(entries: &mut Vec<Entry>, files: &mut Files) -> Pulled {
 
 fn declaration(function: &Entry, entries: &[Entry]) -> Option<(String, Trigger)> {
     let code = function.spec.code();
+    let name = code.env.get(MAIN_EXPORTS_VARIABLE)?.cloned();
+    if !code.schedule.is_empty() {
+        return Some((name, Trigger { schedule: code.schedule.clone(), ..Trigger::default() }));
+    }
     let mut trigger = Trigger {
         group: code.group.clone(),
         max_attempts: code.max_attempts.clone(),
@@ -42,5 +47,5 @@ fn declaration(function: &Entry, entries: &[Entry]) -> Option<(String, Trigger)>
     let filter = On::parse(named.find_map(|entry| entry.spec.database().table(table).triggers.get(&group))?.clone());
     let table = format!("{database}/{table}").into();
     trigger.on.set(On { table, ops: filter.ops, changed: filter.changed, ..On::default() });
-    Some((code.env.get(MAIN_EXPORTS_VARIABLE)?.cloned(), trigger))
+    Some((name, trigger))
 }

@@ -1,5 +1,5 @@
-//! A *declared trigger* is an `[endpoints.NAME]` with `on`. It is no part of the interface. A push turns it into a private
-//! function with the code of `main`, which reads the table's changes, and into a key of that table's `triggers`.
+//! A *declared trigger* is an `[endpoints.NAME]` with `on` or `schedule`. It is no part of the interface. A push turns it into a
+//! private function with the code of `main`. With `on`, that reads the table's changes, and is a key of the table's `triggers`.
 
 use super::database::Database;
 use super::file::Root;
@@ -17,6 +17,7 @@ documents! {
     pub struct Trigger {
         summary: String,
         on: On,
+        schedule: String,
         group: String,
         max_attempts: u64,
         backoff_ms: u64,
@@ -53,8 +54,11 @@ impl Trigger {
 
     /// Returns the entry of the function that calls the export `name` of `main`.
     fn function(&self, name: &str, mut main: Code) -> Code {
-        let (database, table) = self.table();
         main.env.edit().insert(MAIN_EXPORTS_VARIABLE.into(), name.to_string().into());
+        if self.schedule.is_given() {
+            return Code { private: true.into(), schedule: self.schedule.clone(), ..main };
+        }
+        let (database, table) = self.table();
         main.env.edit().insert(OPS_VARIABLE.into(), self.ops().join(",").into());
         Code {
             private: true.into(),
@@ -83,7 +87,7 @@ impl Trigger {
 
 impl Endpoint {
     pub(crate) fn is_trigger(&self) -> bool {
-        self.rest.get("on").is_some()
+        self.rest.get("on").is_some() || self.rest.get("schedule").is_some()
     }
 }
 
@@ -104,7 +108,7 @@ impl Root {
     pub(crate) fn add_triggers_to_tables(&mut self) {
         let triggers = self.triggers();
         let Some(databases) = self.databases.typed_mut() else { return };
-        for (name, trigger) in &triggers {
+        for (name, trigger) in triggers.iter().filter(|(_, trigger)| trigger.on.is_given()) {
             trigger.add_to_table(&function_name(&self.api.name, name), databases);
         }
     }
@@ -112,6 +116,6 @@ impl Root {
 
 impl Code {
     pub(crate) fn is_declared_trigger(&self) -> bool {
-        *self.entrypoint == MAIN_ENTRYPOINT && changes::is_topic(&self.topic)
+        *self.entrypoint == MAIN_ENTRYPOINT && (changes::is_topic(&self.topic) || !self.schedule.is_empty())
     }
 }

@@ -41,7 +41,11 @@ const ENDPOINT_KEYS: &[Key] = &[
         "a table such as { taken = 409 }",
     ),
     ON_KEY,
+    SCHEDULE_KEY,
 ];
+
+/// The keys of an endpoint with `schedule`.
+const SCHEDULED_KEYS: &[Key] = &[("summary", Value::is_string, "a text"), SCHEDULE_KEY];
 
 /// The keys of an endpoint with `on`.
 const TRIGGER_KEYS: &[Key] = &[
@@ -54,6 +58,7 @@ const TRIGGER_KEYS: &[Key] = &[
 ];
 
 const ON_KEY: Key = ("on", Value::is_object, "a table such as { table = \"shop/orders\", ops = [\"create\"] }");
+const SCHEDULE_KEY: Key = ("schedule", Value::is_string, "a text such as \"0 3 * * *\"");
 
 fn is_texts(value: &Value) -> bool {
     value.as_array().is_some_and(|all| all.iter().all(Value::is_string))
@@ -99,7 +104,8 @@ pub fn mistakes(file: &File, endpoints: &Map<Endpoint>) -> Vec<Mistake> {
     let all = file.root.triggers();
     for (name, trigger) in &all {
         let path = ["endpoints", name];
-        let mut own = check(file, &path, &to_value(trigger), TRIGGER_KEYS);
+        let keys = if trigger.on.is_given() { TRIGGER_KEYS } else { SCHEDULED_KEYS };
+        let mut own = check(file, &path, &to_value(trigger), keys);
         if own.is_empty() {
             own.extend(triggers::check(file, name, &all).err().map(|why| mistake(file, &path, why)));
         }
@@ -110,11 +116,17 @@ pub fn mistakes(file: &File, endpoints: &Map<Endpoint>) -> Vec<Mistake> {
 
 fn check(file: &File, path: &[&str], table: &Value, keys: &[Key]) -> Vec<Mistake> {
     let Some(table) = table.as_object() else { return vec![mistake(file, path, "must be a table")] };
+    let trigger = ["on", "schedule"].into_iter().find(|key| path[0] == "endpoints" && table.contains_key(*key));
     let mut found = vec![];
     for (key, value) in table {
         let why = match keys.iter().find(|(known, ..)| *known == key.as_str()) {
-            None if table.contains_key("on") && ENDPOINT_KEYS.iter().any(|(known, ..)| known == key) => {
-                "an endpoint with `on` is a trigger, which nobody can call, so it cannot have this key".into()
+            None if trigger.is_some() && key == "schedule" => {
+                "an endpoint can have `on` or `schedule`, but not both".into()
+            }
+            None if let Some(trigger) = trigger
+                && ENDPOINT_KEYS.iter().any(|(known, ..)| known == key) =>
+            {
+                format!("an endpoint with `{trigger}` is a trigger, which nobody can call, so it cannot have this key")
             }
             None => unknown(key, keys.iter().map(|(known, ..)| *known).collect()),
             Some((_, fits, _)) if fits(value) => continue,

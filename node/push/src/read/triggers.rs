@@ -6,6 +6,7 @@ use crate::model::file::File;
 use crate::model::kind::normal;
 use crate::model::trigger::{OPS, Trigger, function_name};
 use node_server::ingress::catalogue::did_you_mean;
+use sdk::schedule::Schedule;
 use service_support_query::field_types::Openness;
 
 const ON_KEYS: [&str; 3] = ["table", "ops", "changed"];
@@ -16,11 +17,16 @@ const OF_TABLE_MAX: usize = 16;
 /// Returns the first mistake in the trigger `name`.
 pub fn check(file: &File, name: &str, all: &Map<Trigger>) -> Result<(), String> {
     if *file.service().1.workers {
-        return Err("on: a package that workers serve cannot have triggers".into());
+        return Err("a package that workers serve cannot have triggers".into());
     }
-    check_on(&all[name])?;
-    check_fields(file, &all[name])?;
-    check_names(file, name, all)
+    check_name(file, name)?;
+    let trigger = &all[name];
+    if trigger.schedule.is_given() {
+        return Schedule::parse(&trigger.schedule).map(drop).map_err(|why| format!("schedule: {why}"));
+    }
+    check_on(trigger)?;
+    check_fields(file, trigger)?;
+    check_others_of_table(file, name, all)
 }
 
 fn check_on(Trigger { on, .. }: &Trigger) -> Result<(), String> {
@@ -62,9 +68,8 @@ fn check_fields(file: &File, trigger: &Trigger) -> Result<(), String> {
     Ok(())
 }
 
-fn check_names(file: &File, name: &str, all: &Map<Trigger>) -> Result<(), String> {
-    let function_of = |name: &str| function_name(&file.root.api.name, name);
-    let (trigger, function) = (&all[name], function_of(name));
+fn check_name(file: &File, name: &str) -> Result<(), String> {
+    let function = function_name(&file.root.api.name, name);
     if !name.starts_with(|c: char| c.is_ascii_uppercase()) || !name.chars().all(|c| c.is_ascii_alphanumeric()) {
         return Err("a name has only letters and digits, and starts with a capital letter".into());
     }
@@ -77,6 +82,12 @@ fn check_names(file: &File, name: &str, all: &Map<Trigger>) -> Result<(), String
     if file.root.endpoints.keys().any(|other| other != name && other.eq_ignore_ascii_case(name)) {
         return Err("another endpoint's name differs only in case".into());
     }
+    Ok(())
+}
+
+fn check_others_of_table(file: &File, name: &str, all: &Map<Trigger>) -> Result<(), String> {
+    let function_of = |name: &str| function_name(&file.root.api.name, name);
+    let (trigger, function) = (&all[name], function_of(name));
     let others = Vec::from_iter(all.iter().filter(|(other, it)| *other != name && it.table() == trigger.table()));
     if others.len() >= OF_TABLE_MAX {
         return Err(format!("on.table: a table has at most {OF_TABLE_MAX} triggers"));

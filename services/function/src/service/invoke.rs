@@ -65,8 +65,9 @@ pub fn separate_user(context: &mut Context, user: &str) {
 /// Returns whether a function serves a project's endpoints or a declared trigger. It trusts its request, so no caller
 /// may reach it directly, whatever its settings are.
 pub fn serves_project(loaded: &Loaded) -> bool {
-    let Func { name, topic, .. } = &loaded.function;
-    loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT && (name.starts_with(PROJECT_PREFIX) || changes::is_topic(topic))
+    let Func { name, topic, schedule, .. } = &loaded.function;
+    let is_trigger = changes::is_topic(topic) || !schedule.is_empty();
+    loaded.settings.entrypoint == ENDPOINTS_ENTRYPOINT && (name.starts_with(PROJECT_PREFIX) || is_trigger)
 }
 
 /// Returns whether a function with this entrypoint and topic gets the records of a table's changes.
@@ -84,9 +85,9 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let attempt = |effects: Arc<Effects>| async move {
         let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await?;
         if serves_project(&loaded) {
-            return Err(NOT_FOUND.because(match changes::is_topic(&loaded.function.topic) {
-                true => "this function is a declared trigger: only a change of its table runs it",
-                false => "this function serves a project's endpoints: call them by their name",
+            return Err(NOT_FOUND.because(match loaded.function.name.starts_with(PROJECT_PREFIX) {
+                true => "this function serves a project's endpoints: call them by their name",
+                false => "this function is a declared trigger: only a change of its table or its schedule runs it",
             }));
         }
         count(cx, &loaded, &effects, None).await?;

@@ -81,6 +81,41 @@ async fn waiting_changes_survive_a_removal_a_rollback_and_renames() -> Result<()
 }
 
 #[tokio::test]
+async fn a_scheduled_endpoint_runs_and_is_pulled_and_removed() -> Result<()> {
+    let node = node().await?;
+    let project = project(&node, "scheduled").await?;
+    let code = "export const Pay = ({ time }) => commons.wallet.credit({ amount: 1, reference: time });
+        export function Other() {}";
+    project.write("api.js", code)?;
+    let test = "export async function paysEachNight(t) {
+        await t.advance('2d');
+        t.ok(Number((await t.owner.wallet.balance()).balance) > 0);
+        await t.rejects(t.owner.function.call({ name: 'shop-api-on-pay' }), 'not_found');
+    }";
+    project.write("nightly.test.js", test)?;
+    push(&project, format!("{API}[endpoints.Pay]\nschedule = '0 3 * * *'\n"))?;
+    let ran = applications::run(&project.folder, &["--seeds", "1"])?;
+    ensure!(ran.code == Some(0), "{}{}", ran.out, ran.err);
+    assert_eq!(project.http.call("/v1/shop-api/Pay", &json!({})).await?.code, 404);
+
+    let pulled = project.with_folder("pulled");
+    pulled.done("pull")?;
+    let file = std::fs::read_to_string(pulled.folder.join("commons.toml"))?;
+    assert_has(&file, &["[endpoints.Pay]\nschedule = \"0 3 * * *\""]);
+    assert_eq!(pulled.done("push --prune --dry-run")?, "", "{file}");
+
+    let function = json!({"name": "shop-api-on-pay"});
+    push(&project, format!("{TABLE}{API}[endpoints.Pay]\n{ON}"))?;
+    assert_eq!(project.call("function.Describe", function.clone()).await?["function"]["schedule"], "");
+    project.done("rollback")?;
+    let described = project.call("function.Describe", function.clone()).await?["function"].take();
+    assert_eq!([&described["schedule"], &described["topic"], &described["url"]], ["0 3 * * *", "", ""]);
+    push(&project, format!("{TABLE}{API}[endpoints.Other]"))?;
+    assert!(project.call("function.Describe", function).await.is_err());
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_package_has_triggers_on_its_own_tables() -> Result<()> {
     let node = node().await?;
     let project = project(&node, "host").await?;
@@ -117,6 +152,11 @@ async fn a_push_explains_mistakes_and_keeps_triggers_private() -> Result<()> {
             "on.table = 'shop/orders'\n[endpoints.Other]\non.table = 'shop/orders'\ngroup = 'shop-api-on-pay'",
             "same group",
         ),
+        ("schedule = 3", "must be a text such as"),
+        ("schedule = 'nightly'", "schedule: "),
+        ("schedule = ''", "schedule: "),
+        ("schedule = '0 3 * * *'\nvisitors = true", "`schedule` is a trigger, which nobody can call"),
+        ("schedule = '0 3 * * *'\non.table = 'shop/orders'", "not both"),
         ("[endpoints.Missing]\non.table = 'shop/orders'", "lacks Missing"),
     ] {
         project.write("commons.toml", format!("{TABLE}{API}[endpoints.Pay]\n{keys}"))?;
