@@ -16,7 +16,25 @@ pub fn endpoints() -> Result<BTreeSet<String>> {
     let shown =
         Command::new("git").args(["show", &format!("{RELEASED}:{DOCUMENT}")]).current_dir(paths::root()).output()?;
     let old = serde_json::from_slice(&shown.stdout).unwrap_or_default();
-    Ok(between(&old, &serde_json::from_slice(&std::fs::read(paths::root().join(DOCUMENT))?)?))
+    let new = serde_json::from_slice(&std::fs::read(paths::root().join(DOCUMENT))?)?;
+    Ok(between(&without_headers(old), &without_headers(new)))
+}
+
+/// Removes the headers, which belong to the HTTP layer. Like a change to [`ERROR`], one to them would select every endpoint.
+fn without_headers(mut document: Value) -> Value {
+    for operation in members(document.get_mut("paths")).flat_map(|path| members(Some(path))) {
+        if let Some(Value::Array(parameters)) = operation.get_mut("parameters") {
+            parameters.retain(|parameter| parameter.get("$ref").is_none());
+        }
+        for response in members(operation.get_mut("responses")).filter_map(Value::as_object_mut) {
+            response.remove("headers");
+        }
+    }
+    document
+}
+
+fn members(object: Option<&mut Value>) -> impl Iterator<Item = &mut Value> {
+    object.and_then(Value::as_object_mut).into_iter().flat_map(|object| object.values_mut())
 }
 
 fn between(old: &Value, new: &Value) -> BTreeSet<String> {
@@ -44,6 +62,17 @@ fn collect_references<'a>(document: &'a Value, value: &'a Value, found: &mut BTr
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_shared_header_is_no_change_but_a_parameter_of_the_endpoint_is() {
+        let document = |header: &str, field: &str| {
+            let parameters = json!([{"$ref": format!("#/components/parameters/{header}")}, {"name": field}]);
+            let get = json!({"parameters": parameters, "responses": {"200": {"headers": {header: {}}}}});
+            without_headers(json!({"paths": {"/v1/a/Get": {"get": get}}}))
+        };
+        assert!(between(&document("A", "id"), &document("B", "id")).is_empty());
+        assert_eq!(between(&document("A", "id"), &document("A", "key")).len(), 1);
+    }
 
     #[test]
     fn an_endpoint_has_changed_if_a_nested_type_other_than_the_error_has() {
