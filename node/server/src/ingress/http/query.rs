@@ -77,22 +77,11 @@ fn put(object: &mut Map<String, Value>, path: &[&str], value: String, joins: boo
 
 /// Decodes percent escapes and plus signs, so `%41+b` becomes `A b`.
 fn decode(text: &str) -> Result<String, Error> {
-    let mut out = Vec::with_capacity(text.len());
-    let mut bytes = text.bytes();
-    while let Some(byte) = bytes.next() {
-        out.push(match byte {
-            b'+' => b' ',
-            b'%' => {
-                let mut digit = || bytes.next().and_then(|byte| char::from(byte).to_digit(16));
-                let (high, low) = (digit(), digit());
-                let (Some(high), Some(low)) = (high, low) else {
-                    return Err(reasons::BAD_BODY.refuse("a % in a parameter is not followed by two hex digits"));
-                };
-                (high * 16 + low) as u8
-            }
-            byte => byte,
-        });
+    let begins_with_hex = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(begins_with_hex) {
+        return Err(reasons::BAD_BODY.refuse("a % in a parameter is not followed by two hex digits"));
     }
+    let out = percent_encoding::percent_decode_str(&text.replace('+', " ")).collect();
     String::from_utf8(out).map_err(|_| reasons::BAD_BODY.refuse("a parameter is not UTF-8"))
 }
 
