@@ -3,6 +3,7 @@
 import { actors } from "./data/actors.js";
 import { calls } from "./data/calls.js";
 import { cron } from "./data/cron.js";
+import { failed } from "./data/failed.js";
 import { files } from "./data/files.js";
 import { home, isUseful } from "./data/home.js";
 import { outbox } from "./data/outbox.js";
@@ -41,7 +42,7 @@ import { usage } from "./pages/usage.js";
 const AREAS = {
   Application: {
     "": { home, tables, sql, users, files, pictures, search, wallets, topics, cron },
-    Develop: { services, streams, functions, actors, workflows, apps, releases, calls, outbox, tokens, usage },
+    Develop: { services, streams, functions, actors, workflows, apps, releases, calls, failed, outbox, tokens, usage },
   },
   Cluster: {
     "": { overview, nodes, settings },
@@ -53,7 +54,7 @@ const pagesOf = (sections) => Object.values(sections).flatMap(Object.entries);
 const PAGES = new Map(Object.values(AREAS).flatMap(pagesOf));
 /** These need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
 const FOR_OPERATORS = new Map(pagesOf(AREAS.Cluster));
-const LABELS = { sql: "SQL", calls: "Requests" };
+const LABELS = { sql: "SQL", calls: "Requests", failed: "Failed work" };
 const THEME = "commons.theme";
 
 const [sidebar, main] = [h("header.sidebar"), h("main.stack", { tabindex: -1 })];

@@ -57,6 +57,8 @@ pub enum Command {
     Actor(Inside<super::actor::Verb>),
     /// Deploy workflows, and start, signal and inspect their runs
     Workflow(Inside<super::workflow::Verb>),
+    /// List failed runs, dead letters and parked messages
+    Failed(super::failed::Failed),
     /// Deploy static sites and web apps
     #[command(subcommand)]
     App(super::app::Verb),

@@ -29,7 +29,7 @@ pub fn admit(command: &Command) -> Result<(), Failure> {
         // These would leave out the other services.
         Command::Client(_) | Command::Data(_) | Command::Project(Verb::Pull(_)) => false,
         Command::Export(_) | Command::Import(_) | Command::Backup(_) | Command::Restore(_) => false,
-        Command::Repair(_) | Command::Recover(_) => false,
+        Command::Repair(_) | Command::Recover(_) | Command::Failed(_) => false,
         _ => true,
     };
     if is_allowed { Ok(()) } else { Err(Failure::Run(unbuilt::message("this command needs the whole binary, which"))) }

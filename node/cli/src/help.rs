@@ -8,7 +8,10 @@ use clap::{Command, CommandFactory};
 const GROUPS: [(&str, &[&str]); 7] = [
     (
         "For application developers",
-        &["dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app", "requests"],
+        &[
+            "dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app", "requests",
+            "failed",
+        ],
     ),
     (
         "For application developers, to work on a project",

@@ -19,6 +19,7 @@ mod describe;
 pub mod dev;
 mod docs;
 mod exposure;
+mod failed;
 mod fields;
 mod file_values;
 mod first_stage;
@@ -103,6 +104,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Function(asked) => on_runtime(function::run(&target.inside(asked.installation), asked.verb, format)),
         Command::Actor(asked) => on_runtime(actor::run(&target.inside(asked.installation), asked.verb, format)),
         Command::Workflow(asked) => on_runtime(workflow::run(&target.inside(asked.installation), asked.verb, format)),
+        Command::Failed(asked) => on_runtime(failed::run(&target, asked, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),
         Command::Db(asked) => on_runtime(records::db(&target.inside(asked.installation), asked.verb, format)),
         Command::User(verb) => on_runtime(records::user(&target, verb, format)),

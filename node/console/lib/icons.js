@@ -34,6 +34,7 @@ const PATHS = {
   workflows: "M3 4h7v6H3zM14 14h7v6h-7zM10 7h7v7M6 10v7h8",
   runtime: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
   jobs: `${ring(12, 12, 9)}M12 7v5l3 2`,
+  failed: "M12 4l9 16H3zM12 10v4M12 17v.5",
   parked: "M3 13l3-8h12l3 8v6H3zM3 13h5l1 2h6l1-2h5",
   traces: "M3 6h11M7 12h11M13 18h8",
   logs: "M4 7l5 5-5 5M12 18h8",

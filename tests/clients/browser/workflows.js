@@ -39,7 +39,10 @@ withPage(async (page, refusals) => {
   await see("the run failed");
   await inspect(page, "workflow", WIDTHS);
 
-  await follow(MARKUP);
+  await follow("Failed work");
+  await row(/checkout.*is closed/);
+  await inspect(page, "failed-work", WIDTHS);
+  await follow("checkout");
   await Promise.all([row(/charge.*Completed.*1.*"paid":300/), row(/ship.*Failed.*is closed.*2/)]);
   await inspect(page, "run", WIDTHS);
   await press("View ship");

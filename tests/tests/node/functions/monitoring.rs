@@ -51,6 +51,21 @@ async fn failed_runs_dead_letters_and_waiting_events_are_counted_until_they_are_
     })
     .await?;
 
+    let failed = |token: &str, flags: &str| {
+        tests::cli::commons(format!("failed --node {} --token {token} {flags}", node.listen()).split_whitespace())
+    };
+    let token = shop.token.clone().unwrap_or_default();
+    let listed = failed(&token, "-o json")?;
+    let items: Value = serde_json::from_str(&listed.out)?;
+    let count = |kind: &str| items["failed"].as_array().into_iter().flatten().filter(|it| it["kind"] == kind).count();
+    assert_eq!(["run", "event", "actor", "parked"].map(count), [2, 1, 11, 0], "{listed:?}");
+    assert!(listed.err.contains("parked messages are not listed"), "{listed:?}");
+    let some = failed(&token, "actor --limit 3")?;
+    assert!(some.out.matches("Cart a").count() == 3 && some.err.contains("raise --limit"), "{some:?}");
+    assert_eq!(failed(&token, "parked")?.code, Some(1));
+    let of_operator = failed(&node.token().unwrap_or_default(), "")?;
+    assert_eq!((of_operator.out.trim(), of_operator.err.as_str()), ("no failed work was found", ""));
+
     call("workflow/Delete", json!({ "name": "pay", "id": "a" })).await?;
     call("actor/DeleteDeadLetters", json!({ "class": "Cart", "key": "a" })).await?;
     call("event/DeleteDeadLetters", json!({ "topic": "mail", "group": "crm", "all": true })).await?;
