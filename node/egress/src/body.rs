@@ -59,7 +59,9 @@ impl Reader {
             _ => String::from_utf8_lossy(value.as_bytes()).into_owned(),
         };
         let encoding = head.headers.get(CONTENT_ENCODING).map(|value| text(value).trim().to_ascii_lowercase());
-        let decoder = encoding.as_deref().filter(|_| decodes).and_then(Decoder::of);
+        let decoder = encoding.filter(|coding| decodes && !["", "identity"].contains(&coding.as_str()));
+        // The reader takes the output after every few bytes of input, and counts it.
+        let decoder = decoder.and_then(|coding| Decoder::of(&coding, usize::MAX));
         let headers = head.headers.iter().map(|(name, value)| (name.to_string(), text(value)));
         let headers = headers
             .filter(|(name, _)| !(decoder.is_some() && (name == "content-encoding" || name == "content-length")));
@@ -94,7 +96,9 @@ impl Reader {
         loop {
             let decoded = if !pending.is_empty() {
                 *is_started = true;
-                decoder.decode(&pending.split_to(pending.len().min(DECODED_AT_ONCE)))
+                let pushed = decoder.push(&pending.split_to(pending.len().min(DECODED_AT_ONCE)));
+                // Browsers ignore what follows a `deflate` stream too.
+                if decoder.has_ended() { Ok(()) } else { pushed }
             } else if let Some(piece) = receive(body, &url.host).await? {
                 *pending = piece;
                 continue;
@@ -103,7 +107,8 @@ impl Reader {
             } else {
                 return Ok(None);
             };
-            let decoded = decoded.map_err(|why| broken(&url.host, format!("invalid {}: {why}", decoder.name())))?;
+            decoded.map_err(|why| broken(&url.host, format!("invalid {}: {why}", decoder.name())))?;
+            let decoded = std::mem::take(decoder.output());
             if !decoded.is_empty() {
                 return Ok(Some(decoded.into()));
             }

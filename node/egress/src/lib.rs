@@ -33,6 +33,7 @@ mod tests;
 
 pub use backups::{for_backups, for_direct_backups};
 pub use config::settings;
+pub use decoder::Decoder;
 pub use dial::{OUTBOUND_PAUSED, Pause};
 pub use environment::through_https_proxy;
 pub use grants::Grants;

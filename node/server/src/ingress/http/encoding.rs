@@ -1,81 +1,48 @@
-//! Decompresses a request body as it arrives (`Content-Encoding`). The size limit applies to the output, so a gzip bomb
-//! is refused like any other large body.
+//! Decompresses a request body as it arrives (`Content-Encoding`).
 
 use crate::ingress::{MEDIA, too_large};
 use axum::http::{HeaderMap, header};
-use flate2::write::MultiGzDecoder;
-use flate2::{Decompress, FlushDecompress, Status};
-use std::io::{self, Write};
+use std::io;
 use wire::{Error, error::reasons};
 
-/// A decompressor for one body.
+/// A decompressor for one request's body.
 pub struct Decoder {
-    coding: Unpacker,
+    inner: node_egress::Decoder,
     bytes_max: usize,
-}
-
-enum Unpacker {
-    Plain(Bounded),
-    Gzip(Box<MultiGzDecoder<Bounded>>),
-    Deflate(Inflate),
 }
 
 impl Decoder {
     /// Creates the decoder for the request's `Content-Encoding`. `bytes_max` limits the decompressed size.
     pub fn of(headers: &HeaderMap, bytes_max: usize) -> Result<Decoder, Error> {
         let mut codings = headers.get_all(header::CONTENT_ENCODING).iter();
-        let (first, second) = (codings.next(), codings.next());
-        let name = first.map(|value| value.to_str().unwrap_or("?").trim().to_ascii_lowercase()).unwrap_or_default();
-        let out = Bounded { bytes: vec![], max: bytes_max };
-        let coding = match name.as_str() {
-            _ if second.is_some() => return Err(MEDIA.refuse("Content-Encoding: given more than once")),
-            "" | "identity" => Unpacker::Plain(out),
-            "gzip" | "x-gzip" => Unpacker::Gzip(Box::new(MultiGzDecoder::new(out))),
-            "deflate" => Unpacker::Deflate(Inflate { state: None, ended: false, out }),
-            other => {
-                let detail = format!("Content-Encoding {other:?} is not supported: use gzip, deflate or identity");
-                return Err(MEDIA.refuse(detail));
-            }
-        };
-        Ok(Decoder { coding, bytes_max })
+        let name = codings.next().map_or("", |value| value.to_str().unwrap_or("?")).trim().to_ascii_lowercase();
+        if codings.next().is_some() {
+            return Err(MEDIA.refuse("Content-Encoding: given more than once"));
+        }
+        let unknown =
+            || MEDIA.refuse(format!("Content-Encoding {name:?} is not supported: use gzip, deflate or identity"));
+        Ok(Decoder { inner: node_egress::Decoder::of(&name, bytes_max).ok_or_else(unknown)?, bytes_max })
     }
 
     /// Decompresses the next piece of the body.
     pub fn push(&mut self, piece: &[u8]) -> Result<(), Error> {
-        let pushed = match &mut self.coding {
-            Unpacker::Plain(out) => out.write_all(piece),
-            Unpacker::Gzip(decoder) => decoder.write_all(piece),
-            Unpacker::Deflate(inflate) => inflate.write(piece),
-        };
-        pushed.map_err(|error| refused(error, self.bytes_max))
+        self.inner.push(piece).map_err(|error| refused(error, self.bytes_max))
     }
 
     /// Returns the number of decompressed bytes so far.
-    pub fn len(&self) -> usize {
-        match &self.coding {
-            Unpacker::Plain(out) => out.bytes.len(),
-            Unpacker::Gzip(decoder) => decoder.get_ref().bytes.len(),
-            Unpacker::Deflate(inflate) => inflate.out.bytes.len(),
-        }
+    pub fn len(&mut self) -> usize {
+        self.inner.output().len()
     }
 
     /// Removes and returns what has been unpacked so far, which then no longer counts towards the limit.
     pub fn take(&mut self) -> Vec<u8> {
-        std::mem::take(match &mut self.coding {
-            Unpacker::Plain(out) => &mut out.bytes,
-            Unpacker::Gzip(decoder) => &mut decoder.get_mut().bytes,
-            Unpacker::Deflate(inflate) => &mut inflate.out.bytes,
-        })
+        std::mem::take(self.inner.output())
     }
 
     /// Returns the decompressed body. A truncated stream is an error.
-    pub fn finish(self) -> Result<Vec<u8>, Error> {
-        let finished = match self.coding {
-            Unpacker::Plain(out) => Ok(out),
-            Unpacker::Gzip(decoder) => decoder.finish(),
-            Unpacker::Deflate(inflate) => inflate.finish(),
-        };
-        finished.map(|out| out.bytes).map_err(|error| refused(error, self.bytes_max))
+    pub fn finish(mut self) -> Result<Vec<u8>, Error> {
+        self.inner.finish().map_err(|error| refused(error, self.bytes_max))?;
+        Ok(self.take())
     }
 }
 
@@ -86,70 +53,12 @@ fn refused(error: io::Error, bytes_max: usize) -> Error {
     }
 }
 
-/// A buffer that rejects writes beyond its size limit.
-struct Bounded {
-    bytes: Vec<u8>,
-    max: usize,
-}
-
-impl Write for Bounded {
-    fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
-        if self.bytes.len() + piece.len() > self.max {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
-        self.bytes.extend_from_slice(piece);
-        Ok(piece.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// A decoder for HTTP's "deflate". That means the zlib format, but some clients send raw deflate data.
-struct Inflate {
-    state: Option<Decompress>,
-    ended: bool,
-    out: Bounded,
-}
-
-impl Inflate {
-    fn write(&mut self, mut piece: &[u8]) -> io::Result<()> {
-        let Some(first) = piece.first() else { return Ok(()) };
-        // The first byte of zlib data names its method, 8. Raw deflate data begins that way only with an unusually
-        // padded stored block.
-        let state = self.state.get_or_insert_with(|| Decompress::new(first & 0x0f == 8));
-        let mut buffer = [0; 8 << 10];
-        loop {
-            if self.ended {
-                return if piece.is_empty() { Ok(()) } else { Err(io::Error::other("data follows the stream's end")) };
-            }
-            let (read, wrote) = (state.total_in(), state.total_out());
-            let status = state.decompress(piece, &mut buffer, FlushDecompress::None).map_err(io::Error::other)?;
-            let (read, wrote) = ((state.total_in() - read) as usize, (state.total_out() - wrote) as usize);
-            self.out.write_all(&buffer[..wrote])?;
-            piece = &piece[read..];
-            self.ended = status == Status::StreamEnd;
-            if !self.ended && piece.is_empty() && wrote < buffer.len() {
-                return Ok(());
-            }
-            if !self.ended && (read, wrote) == (0, 0) {
-                return Err(io::Error::other("decompression makes no progress"));
-            }
-        }
-    }
-
-    fn finish(self) -> io::Result<Bounded> {
-        // No input at all counts as an empty body.
-        if self.ended || self.state.is_none() { Ok(self.out) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use flate2::Compression;
     use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    use std::io::Write;
 
     fn packed(name: &str, body: &[u8]) -> Vec<u8> {
         let level = Compression::best();
