@@ -48,11 +48,11 @@ export function releases({ signal }) {
  * @returns {Promise<Release[]>}
  */
 async function read(signal) {
-  const exists = async (/** @type {string} */ name) => (await call("secret/List", { prefix: PREFIX + name }, signal)).keys.length > 0;
+  const exists = async (/** @type {string} */ name) => (await call("secret/ListNotes", { prefix: PREFIX + name }, signal)).keys.length > 0;
   if (!(await exists("releases"))) return [];
   const wasLocked = await exists("lock");
   /** @type {Release[]} */
-  const all = JSON.parse((await call("secret/Get", { key: `${PREFIX}releases` }, signal)).value);
+  const all = JSON.parse((await call("secret/GetNote", { key: `${PREFIX}releases` }, signal)).value);
   if (all[0]?.status === "running" && !wasLocked && !(await exists("lock"))) all[0].status = "interrupted";
   return all;
 }

@@ -14,7 +14,18 @@ endpoints! { secret [BuiltIn, InPackages, HoldsReleases("key")]:
     [ChangesDefinitions, NeverEmpty("path"), Overwrites] sensitive Command Set(SetRequest) -> SetResponse, key key;
     [ChangesDefinitions, NeverEmpty("path")] frees sensitive Command Delete(DeleteRequest) -> DeleteResponse, key key;
     sensitive Gather List(ListRequest) -> ListResponse, page(keys: String, 100..1000);
+
+    // The tokens for pushes may be older than these endpoints.
+    [RevealsCredentials, AlsoAllowedBy("Get")] sensitive Query GetNote(GetNoteRequest) -> GetResponse, key key;
+    [ChangesDefinitions, Overwrites, AlsoAllowedBy("Set")]
+    sensitive Command SetNote(SetNoteRequest) -> SetResponse, key key;
+    [ChangesDefinitions, AlsoAllowedBy("Delete")]
+    frees sensitive Command DeleteNote(DeleteNoteRequest) -> DeleteResponse, key key;
+    [AlsoAllowedBy("List")] sensitive Gather ListNotes(ListNotesRequest) -> ListNotesResponse, page(keys: String, 100..1000);
 }
+
+/// The key of every note begins with this text, and that of no secret does.
+pub const NOTE_PREFIX: &str = "commons-project/";
 
 /// The longest key, in bytes of UTF-8.
 pub const KEY_BYTES_MAX: usize = 256;
@@ -25,7 +36,7 @@ pub const NAMES_MAX: usize = 64;
 
 /// The key is empty.
 pub const MISSING_KEY: Reason = Reason::bad_request("missing_key");
-/// A part of the key between slashes is `.` or `..`.
+/// A part of the key between slashes is `.` or `..`, or its prefix does not fit the endpoint.
 pub const BAD_KEY: Reason = Reason::bad_request("bad_key");
 /// The path is malformed, or names a position that cannot be created.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
@@ -149,4 +160,64 @@ pub struct ListResponse {
     pub cursor: String,
 }
 
-hidden!(GetResponse, SetRequest);
+/// Read a note. `commons push` keeps its lock, its releases and its migrations in notes, which are encrypted like secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct GetNoteRequest {
+    /// The key, which begins with `commons-project/`.
+    #[schemars(transform = KEY.on())]
+    pub key: String,
+}
+
+/// Store a note of `commons push`.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct SetNoteRequest {
+    /// The key, which begins with `commons-project/`.
+    #[schemars(transform = KEY.on())]
+    pub key: String,
+    /// The text to store.
+    #[schemars(transform = VALUE.on())]
+    pub value: String,
+    /// The lifetime in seconds. With 0 the note does not expire.
+    #[schemars(transform = TTL.on())]
+    pub ttl: i64,
+    /// Store only if the key has this version. With 0 the version is not checked.
+    #[schemars(transform = VERSION.on())]
+    pub if_version: i64,
+    /// Store only if the key does not exist.
+    pub if_absent: bool,
+}
+
+/// Delete a note of `commons push`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct DeleteNoteRequest {
+    /// The key. It need not exist.
+    #[schemars(transform = KEY.on())]
+    pub key: String,
+}
+
+/// List the keys of the notes of `commons push`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ListNotesRequest {
+    /// List only keys that begin with this text.
+    #[schemars(transform = PREFIX.on())]
+    pub prefix: String,
+    /// The page size. The default is 100.
+    pub limit: i64,
+    /// The cursor from the previous page. Leave it empty for the first page.
+    pub cursor: String,
+}
+
+/// A page of keys in byte order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ListNotesResponse {
+    /// The keys.
+    pub keys: Vec<String>,
+    /// The cursor for the next page. It is empty on the last page.
+    pub cursor: String,
+}
+
+hidden!(GetResponse, SetRequest, SetNoteRequest);

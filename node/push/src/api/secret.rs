@@ -8,6 +8,10 @@ pub const GET: Query<ByKey, Secret> = query("secret.Get");
 pub const LIST: Listing<ByPrefix, String> = listing("secret.List", "keys");
 pub const SET: Command<SetSecret> = command("secret.Set");
 pub const DELETE: Command<ByKey> = command("secret.Delete");
+pub const GET_NOTE: Query<ByKey, Secret> = query("secret.GetNote");
+pub const LIST_NOTES: Listing<ByPrefix, String> = listing("secret.ListNotes", "keys");
+pub const SET_NOTE: Command<SetSecret> = command("secret.SetNote");
+pub const DELETE_NOTE: Command<ByKey> = command("secret.DeleteNote");
 
 #[derive(Default, Serialize)]
 pub struct SetSecret {

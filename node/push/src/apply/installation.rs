@@ -3,6 +3,7 @@
 use super::store;
 use crate::api::calls::Writer;
 use crate::api::package::{self, Install};
+use crate::api::secret;
 use crate::error::Result;
 use crate::fetch::{self, stored};
 use crate::model::notes::Declared;
@@ -31,8 +32,8 @@ pub fn open(api: &Writer, entry: &mut Entry, declared: &Declared) -> Result<()> 
     grant(api, entry, both, (!wanted.is_subset(&given)).then(|| &given | &wanted))?;
     let inside = api.inside(&entry.name[0]);
     for (key, original) in &copied {
-        if let Some(value) = stored::value(api, original)? {
-            store::value(&inside, key, &value)?;
+        if let Some(value) = stored::secret(api, original)? {
+            store::secret(&inside, key, &value)?;
         }
     }
     Ok(())
@@ -65,5 +66,7 @@ pub fn withdraw_unused_secrets(api: &Writer, step: &mut Step) -> Result<()> {
         grant(api, &mut step.entry, grants, Some(wanted))?;
     }
     let inside = api.inside(&step.entry.name[0]);
-    stored::unused_copies(&inside, &copied)?.iter().try_for_each(|key| store::delete(&inside, key))
+    stored::unused_copies(&inside, &copied)?
+        .iter()
+        .try_for_each(|key| inside.write_if_found(secret::DELETE, key.as_str().into()))
 }

@@ -1,6 +1,6 @@
 //! The lock that lets one push or rollback at a time change an account.
 //!
-//! It is a secret with a short lifetime, so it needs no scope and no format that a push did not always need. Its holder
+//! It is a note with a short lifetime. Its holder
 //! renews it, and makes no more calls once its [`Lease`] has run out.
 
 use crate::api::calls::{Lease, Route, Target, Writer};
@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime};
 use tokio::task::JoinHandle;
 
 const LIFETIME_SECS: u64 = 30;
-/// The holder stops well before the secret expires, which leaves time for the calls that it has already sent.
+/// The holder stops well before the note expires, which leaves time for the calls that it has already sent.
 const TRUSTED_FOR: Duration = Duration::from_secs(25);
 const RENEW_EVERY: Duration = Duration::from_secs(2);
 const ANSWER_WITHIN: Duration = Duration::from_secs(8);
@@ -41,7 +41,7 @@ struct Holder {
 impl<'a> Lock<'a> {
     /// Takes the lock. It waits for that of a killed command to expire, and fails if a running command keeps it.
     ///
-    /// Returns `None` if no secret may be stored. A read-only token can still find that an account is up to date, and an
+    /// Returns `None` if no note may be stored. A read-only token can still find that an account is up to date, and an
     /// account over its quota can still remove entries.
     pub fn take(api: &'a Writer, report: &Report) -> Result<Option<Lock<'a>>> {
         if api.target != Target::Cluster {
@@ -49,7 +49,7 @@ impl<'a> Lock<'a> {
         }
         let (id, mut versions) = (sdk::hex(&rand::random::<[u8; 16]>()), BTreeSet::new());
         let asked_at = loop {
-            if let Some(held) = api.find(secret::GET, LOCK_KEY.into())? {
+            if let Some(held) = api.find(secret::GET_NOTE, LOCK_KEY.into())? {
                 if versions.is_empty() {
                     report.remark(&format!(
                         "waiting for another push. If it was killed, its lock expires within {LIFETIME_SECS} s"
@@ -60,13 +60,13 @@ impl<'a> Lock<'a> {
                     let why = "another push is running in this account, so nothing was changed";
                     return Err(Error::Run(format!("{why}. `commons releases` shows it")));
                 }
-                // tidy: sleep because nothing signals that a secret has expired.
+                // tidy: sleep because nothing signals that a note has expired.
                 std::thread::sleep(ASK_EVERY);
                 continue;
             }
             let now = SystemTime::now();
             let request = SetSecret { ttl: Some(LIFETIME_SECS), if_absent: true, ..SetSecret::new(LOCK_KEY, &id) };
-            match api.write(secret::SET, request) {
+            match api.write(secret::SET_NOTE, request) {
                 Err(error) if error.has_code(409) => {}
                 Err(error) if error.has_code(403) || error.has_code(507) => return Ok(None),
                 stored => break stored.map(|_| now)?,
@@ -89,9 +89,9 @@ impl<'a> Lock<'a> {
 }
 
 impl Holder {
-    /// Returns the version of the secret. If the secret is no longer this holder's, it ends the lease instead.
+    /// Returns the version of the note. If the note is no longer this holder's, it ends the lease instead.
     async fn version(&self) -> Result<Option<String>> {
-        match self.route.read(secret::GET, LOCK_KEY.into()).await {
+        match self.route.read(secret::GET_NOTE, LOCK_KEY.into()).await {
             Ok(held) if held.value == self.id => return Ok(Some(held.version)),
             Err(error) if !error.has_code(404) => return Err(error),
             _ => self.lease.set(Some(SystemTime::UNIX_EPOCH)),
@@ -103,7 +103,7 @@ impl Holder {
     async fn renew(&self, ttl: u64) -> bool {
         let Ok(Some(version)) = self.version().await else { return false };
         let request = SetSecret { ttl: Some(ttl), if_version: Some(version), ..SetSecret::new(LOCK_KEY, &self.id) };
-        self.route.write(secret::SET, request).await.is_ok()
+        self.route.write(secret::SET_NOTE, request).await.is_ok()
     }
 
     async fn keep(self) {
@@ -124,9 +124,9 @@ impl Drop for Lock<'_> {
         renewing.abort();
         api.runtime.block_on(async {
             let _ = renewing.await;
-            // A token that may not delete secrets lets the lock expire.
+            // A token that may not delete notes lets the lock expire.
             if matches!(holder.version().await, Ok(Some(_)))
-                && api.guarded(holder.route.write(secret::DELETE, LOCK_KEY.into())).await.is_err()
+                && api.guarded(holder.route.write(secret::DELETE_NOTE, LOCK_KEY.into())).await.is_err()
             {
                 holder.renew(1).await;
             }

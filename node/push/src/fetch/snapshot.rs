@@ -124,7 +124,7 @@ impl Fetcher<'_> {
                 inside.host_secrets = stored::host_secrets(self.api, name, &copies)?;
                 inside.unused_copies = stored::unused_copies(fetcher.api, &inside.host_secrets.copied)?;
                 for key in inside.host_secrets.copied.keys() {
-                    inside.copies.extend(stored::value(fetcher.api, key)?.map(|value| (key.clone(), value)));
+                    inside.copies.extend(stored::secret(fetcher.api, key)?.map(|value| (key.clone(), value)));
                 }
             }
             Ok(())

@@ -19,17 +19,24 @@ use service_package::HOST_SECRET_PREFIX;
 use std::collections::BTreeMap;
 use std::io::BufReader;
 
-pub fn value(api: &Reader, key: &str) -> Result<Option<String>> {
+pub fn secret(api: &Reader, key: &str) -> Result<Option<String>> {
     Ok(api.find(secret::GET, key.into())?.map(|secret| secret.value))
+}
+
+/// Returns the text of a note.
+pub fn note_text(api: &Reader, key: &str) -> Result<Option<String>> {
+    Ok(api.find(secret::GET_NOTE, key.into())?.map(|secret| secret.value))
 }
 
 pub fn versioned<T: Stored>(api: &Reader) -> Result<Vec<Versioned<T>>> {
     let mut all = vec![];
-    for key in api.list(secret::LIST, format!("{}/{}/", notes::PREFIX, T::FOLDER).into())? {
-        let Some(Secret { value, version, updated }) = api.find(secret::GET, key.clone().into())? else { continue };
-        let foreign = |_| Error::Run(format!("the secret {key} is not a note that a push has written"));
+    for key in api.list(secret::LIST_NOTES, format!("{}/{}/", notes::PREFIX, T::FOLDER).into())? {
+        let Some(Secret { value, version, updated }) = api.find(secret::GET_NOTE, key.clone().into())? else {
+            continue;
+        };
+        let foreign = |_| Error::Run(format!("no push has written the note {key}"));
         let note = serde_json::from_str(&value).map_err(foreign)?;
-        let time = updated.parse().map_err(|why| Error::Run(format!("the secret {key} has no valid time: {why}")))?;
+        let time = updated.parse().map_err(|why| Error::Run(format!("the note {key} has no valid time: {why}")))?;
         all.push(Versioned { note, version, time });
     }
     Ok(all)
@@ -44,14 +51,18 @@ pub fn other_environment(api: &Reader, file: &File) -> Result<Option<String>> {
     if file.environments.is_empty() {
         return Ok(None);
     }
-    let name = value(api, &notes::environment_key(&file.root.name))?.unwrap_or_default();
+    let name = note_text(api, &notes::environment_key(&file.root.name))?.unwrap_or_default();
     Ok(Some(name).filter(|name| *name != file.environment))
 }
 
 pub fn history(api: &Reader) -> Result<History> {
-    let Some(list) = value(api, history::KEY)? else { return Ok(History::default()) };
-    let damaged =
-        |_| Error::Run(format!("the secret {} is not a list of releases. Delete it to start anew", history::KEY));
+    let Some(list) = note_text(api, history::KEY)? else { return Ok(History::default()) };
+    let damaged = |_| {
+        Error::Run(format!(
+            "the note {} is not a list of releases. Remove it with secret.DeleteNote to start anew",
+            history::KEY
+        ))
+    };
     serde_json::from_str(&list).map(History).map_err(damaged)
 }
 
@@ -59,7 +70,7 @@ pub fn history(api: &Reader) -> Result<History> {
 pub fn earlier(api: &Reader, release: &Release) -> Result<Option<Earlier>> {
     let mut packed = vec![];
     for key in release.keys() {
-        let Some(piece) = value(api, &key)? else { return Ok(None) };
+        let Some(piece) = note_text(api, &key)? else { return Ok(None) };
         packed.extend(from_base64(piece));
     }
     let unpacked = BufReader::new(GzDecoder::new(&packed[..]));

@@ -18,7 +18,7 @@ const ROLLBACKS_MAX: usize = guest::deployments::VERSIONS_KEPT - 1;
 /// In base64, a piece fits a secret.
 pub(crate) const PIECE_BYTES: usize = 45 << 10;
 pub(crate) const PIECES_MAX: usize = 48;
-/// The secret that exists while a release is being made.
+/// The note that exists while a release is being made.
 pub(crate) const LOCK_KEY: &str = "commons-project/lock";
 
 #[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]

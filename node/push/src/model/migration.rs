@@ -123,7 +123,10 @@ impl Progress {
 
     /// Says how to repeat a finished migration.
     pub fn advice(&self) -> String {
-        format!("If its records still need that migration, delete the secret {}, and push with --rerun", self.key())
+        format!(
+            "If its records still need that migration, run `commons call secret DeleteNote --key {} --yes`, and push with --rerun",
+            self.key()
+        )
     }
 }
 

@@ -27,7 +27,7 @@ pub trait Stored: Serialize + DeserializeOwned {
     }
 }
 
-/// A note with the version of its secret.
+/// A note with its stored version.
 #[derive(Clone, Default)]
 pub struct Versioned<T> {
     pub note: T,
@@ -129,7 +129,7 @@ impl Stored for AddedField {
     }
 }
 
-/// Returns the key of the secret that names the environment which a project last pushed to the account.
+/// Returns the key of the note that names the environment which a project last pushed to the account.
 pub fn environment_key(project: &str) -> String {
     key("environments", &project)
 }

@@ -108,7 +108,7 @@ impl Selector<'_> {
         match later.min_by_key(|old| number(&old.name)) {
             Some(later) if number(&later.name) == number(&new.name) || is_inserted(later) => refuse(too_low(later)),
             Some(later) if !self.planner.options.rerun => refused(Problem::NeedsRerun(
-                too_low(later) + ". If you have deleted its secret to repeat it, pass --rerun",
+                too_low(later) + ". If you have deleted its note to repeat it, pass --rerun",
             )),
             later => {
                 self.pending.warnings.extend(later.map(|later| {
@@ -280,9 +280,9 @@ fn warning(migration: &Migration, databases: &[Migrated]) -> Option<String> {
             "starts again. If it was cancelled, the fields that it had filled miss any edits to {table} since then, \
              so check those"
         ),
-        Some(Finished) if !has_note => format!("has lost its secret, but has run on {table}, and converts nothing"),
+        Some(Finished) if !has_note => format!("has lost its note, but has run on {table}, and converts nothing"),
         None if !has_note && databases.iter().any(|database| database.state.has_recorded(&migration.progress)) => {
-            "has already run, but its secret was deleted, so it runs again and repeats its writes".into()
+            "has already run, but its note was deleted, so it runs again and repeats its writes".into()
         }
         _ => return None,
     };

@@ -32,7 +32,7 @@ pub(super) fn apply(planner: &Planner, databases: &[Migrated], pending: &mut Pen
     let unknown = pending.migrations[..last].iter().filter(|it| it.version.is_none() && !has_lost_note(it));
     let mistakes = unknown.filter(is_new).map(mistake).collect();
     for done in pending.migrations.extract_if(.., |it| has_lost_note(it) && !planner.options.rerun) {
-        pending.warnings.push(format!("the migration {} has lost its secret, and does not run again", done.name()));
+        pending.warnings.push(format!("the migration {} has lost its note, and does not run again", done.name()));
         pending.inherited.push(Progress { is_done: true, backfills: None, ..done.progress });
     }
     mistakes

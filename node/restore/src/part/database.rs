@@ -11,7 +11,7 @@ use node_command::output;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The start of the keys of the secrets in which `commons push` records the migrations that have run.
+/// The start of the keys of the notes in which `commons push` records the migrations that have run.
 const MIGRATIONS: &str = "commons-project/migrations/";
 
 pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Failure> {
@@ -90,7 +90,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     if !migrations.is_empty() {
         let advice = "Migrations have run since then. `commons push --rerun --dry-run` shows those that --rerun repeats. \
              A push drops fields even if a script has yet to copy their values again. \
-             To repeat another migration, delete the secret that names it, and push with --rerun:";
+             To repeat another migration, remove the note that names it with secret.DeleteNote, and push with --rerun:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));
     }
     Ok(report)
@@ -102,12 +102,12 @@ fn topics(schema: &Value) -> BTreeSet<&str> {
     tables.map(|(_, table)| text(&table["topic"])).filter(|topic| !topic.is_empty()).collect()
 }
 
-/// Returns a line for each secret that records a migration which has begun or gone on since the restore point. They are
+/// Returns a line for each note that records a migration which has begun or gone on since the restore point. They are
 /// not deleted, because a migration may also have changed data that is not restored.
 async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<Vec<String>, Failure> {
     let (mut now, mut then) = (BTreeMap::new(), BTreeMap::new());
     let note = |row: Portable| {
-        let is_note = row.table == "secret" && row.entity.starts_with(MIGRATIONS);
+        let is_note = row.table == "note" && row.entity.starts_with(MIGRATIONS);
         is_note.then(|| (row.entity.clone(), value_of(&row)["version"].take()))
     };
     read_rows(&restorer.live, &restorer.lock.account, "secret", |row| now.extend(note(row))).await?;

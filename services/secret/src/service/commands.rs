@@ -10,6 +10,8 @@ use wire::error::reasons::CANNOT_DECRYPT;
 
 /// The secret that is stored under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
+/// The same for the notes of `commons push`, which are kept apart from the user's secrets.
+pub static NOTE: Row<Secret> = Row::new("note").expiring();
 /// The last version of a deleted or expired key, if that version is ahead of the clock. Versions are based on the
 /// clock, so without this row a re-created key could get a lower version. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
@@ -24,10 +26,10 @@ pub struct Secret {
     pub version: i64,
 }
 
-pub fn get(view: &View, req: GetRequest) -> Result<GetResponse> {
+pub fn get(view: &View, row: &'static Row<Secret>, req: GetRequest) -> Result<GetResponse> {
     check_key(&req.key)?;
     let names = path::names(&req.path)?;
-    let secret = view.need(&SECRET, NOT_FOUND, "not found")?;
+    let secret = view.need(row, NOT_FOUND, "not found")?;
     let plain = open(view, &secret)?;
     let value = match names.is_empty() {
         true => plain,
@@ -36,14 +38,20 @@ pub fn get(view: &View, req: GetRequest) -> Result<GetResponse> {
         }
     };
     let Secret { created, updated, version, .. } = secret;
-    let ttl = left_secs(view, view.due(&SECRET)?);
+    let ttl = left_secs(view, view.due(row)?);
     Ok(GetResponse { key: req.key, path: req.path, value, created, updated, version, ttl })
 }
 
-pub fn set(tx: &mut Tx, req: SetRequest) -> Result<SetResponse> {
+pub fn set(tx: &mut Tx, row: &'static Row<Secret>, req: SetRequest) -> Result<SetResponse> {
     check_key(&req.key)?;
+    // An earlier `commons push` must stop here. It would not find its notes, and would repeat migrations.
+    if req.key.starts_with(NOTE_PREFIX) != (row.name() == NOTE.name()) {
+        return Err(BAD_KEY.because(format!(
+            "key: only the notes of `commons push` begin with {NOTE_PREFIX}. To push, use the cluster's version of `commons`"
+        )));
+    }
     let names = path::names(&req.path)?;
-    let held = tx.get(&SECRET)?;
+    let held = tx.get(row)?;
     versions::check(held.as_ref().map(|held| held.version), req.if_absent, req.if_version)?;
     let plain = match names.is_empty() {
         true => req.value,
@@ -53,23 +61,23 @@ pub fn set(tx: &mut Tx, req: SetRequest) -> Result<SetResponse> {
         }
     };
     let due = match req.ttl {
-        0 if !names.is_empty() => tx.due(&SECRET)?,
+        0 if !names.is_empty() => tx.due(row)?,
         ttl => due(tx, ttl),
     };
-    store(tx, held, &plain, due)?;
+    store(tx, row, held, &plain, due)?;
     Ok(SetResponse {})
 }
 
-pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
+pub fn delete(tx: &mut Tx, row: &'static Row<Secret>, req: DeleteRequest) -> Result<DeleteResponse> {
     check_key(&req.key)?;
     let names = path::names(&req.path)?;
-    let Some(held) = tx.get(&SECRET)? else { return Ok(DeleteResponse {}) };
+    let Some(held) = tx.get(row)? else { return Ok(DeleteResponse {}) };
     if names.is_empty() {
         versions::ends(tx, &FLOOR, held.version, tx.now().0)?;
-        tx.delete(&SECRET)?;
+        tx.delete(row)?;
     } else if let Some(plain) = json::delete(&open_object(tx, &held)?, &names) {
-        let due = tx.due(&SECRET)?;
-        store(tx, Some(held), &plain, due)?;
+        let due = tx.due(row)?;
+        store(tx, row, Some(held), &plain, due)?;
     }
     Ok(DeleteResponse {})
 }
@@ -79,7 +87,24 @@ pub fn list() -> Listing<ListRequest, Secret> {
     Listing::of(&SECRET, |key, _, _| Some(key.to_string())).prefix(|req| &req.prefix)
 }
 
-fn store(tx: &mut Tx, held: Option<Secret>, plain: &str, due: Option<Time>) -> Result<()> {
+pub fn get_note(view: &View, GetNoteRequest { key }: GetNoteRequest) -> Result<GetResponse> {
+    get(view, &NOTE, GetRequest { key, path: String::new() })
+}
+
+pub fn set_note(tx: &mut Tx, req: SetNoteRequest) -> Result<SetResponse> {
+    let SetNoteRequest { key, value, ttl, if_version, if_absent } = req;
+    set(tx, &NOTE, SetRequest { key, path: String::new(), value, ttl, if_version, if_absent })
+}
+
+pub fn delete_note(tx: &mut Tx, DeleteNoteRequest { key }: DeleteNoteRequest) -> Result<DeleteResponse> {
+    delete(tx, &NOTE, DeleteRequest { key, path: String::new() })
+}
+
+pub fn list_notes() -> Listing<ListNotesRequest, Secret> {
+    Listing::of(&NOTE, |key, _, _| Some(key.to_string())).prefix(|req| &req.prefix)
+}
+
+fn store(tx: &mut Tx, row: &'static Row<Secret>, held: Option<Secret>, plain: &str, due: Option<Time>) -> Result<()> {
     if plain.len() > VALUE_BYTES_MAX {
         return Err(VALUE_TOO_BIG.because(TOO_BIG));
     }
@@ -90,7 +115,7 @@ fn store(tx: &mut Tx, held: Option<Secret>, plain: &str, due: Option<Time>) -> R
     let updated = tx.now();
     let created = held.map_or(updated, |held| held.created);
     let sealed = tx.seal(&version.to_string(), plain.as_bytes());
-    tx.put_until(&SECRET, &Secret { sealed, created, updated, version }, due)
+    tx.put_until(row, &Secret { sealed, created, updated, version }, due)
 }
 
 fn open(rows: &impl Read, secret: &Secret) -> Result<String> {

@@ -1,17 +1,18 @@
 //! The definition of the `secret` service: its rows, endpoints, errors and examples.
 
-mod commands;
+pub mod commands;
 pub mod json;
 mod path;
 
 use crate::api::*;
-use commands::{FLOOR, SECRET, delete, get, list, set};
+use commands::{FLOOR, NOTE, SECRET};
 use sdk::Service;
 use wire::Rfc3339;
 
 /// Returns the `secret` service.
 pub fn service() -> Service {
     let (key, path) = (|| "smtp".to_string(), || "login/password".to_string());
+    let note = || format!("{NOTE_PREFIX}example");
     let (started, login) = (Rfc3339(0), r#"{"host":"mx.example.com","login":{"user":"ada","password":"s3cret"}}"#);
     Service::new("secret", "Encrypted store for tokens, passwords and configuration")
         .category("storage")
@@ -19,10 +20,18 @@ pub fn service() -> Service {
         .hints(HINTS)
         .row(&SECRET)
         .row(&FLOOR)
-        .query(get)
-        .command(set)
-        .command(delete)
-        .gather(list())
+        .row(&NOTE)
+        .query(|view, req| commands::get(view, &SECRET, req))
+        .command(|tx, req| commands::set(tx, &SECRET, req))
+        .command(|tx, req| commands::delete(tx, &SECRET, req))
+        .gather(commands::list())
+        .query(commands::get_note)
+        .command(commands::set_note)
+        .command(commands::delete_note)
+        .gather(commands::list_notes())
+        .refuses::<GetNoteRequest>(&[MISSING_KEY, BAD_KEY, NOT_FOUND])
+        .refuses::<SetNoteRequest>(&[MISSING_KEY, BAD_KEY, CONTRADICTION, NOT_ABSENT, OTHER_VERSION, VALUE_TOO_BIG])
+        .refuses::<DeleteNoteRequest>(&[MISSING_KEY, BAD_KEY])
         .refuses::<GetRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_FOUND])
         .refuses::<SetRequest>(&[
             MISSING_KEY,
@@ -83,4 +92,27 @@ pub fn service() -> Service {
             ListResponse { keys: vec!["github/token".into(), key()], cursor: String::new() },
         )
         .example("Delete a secret", DeleteRequest { key: key(), ..Default::default() }, DeleteResponse {})
+        .example(
+            "Store a note",
+            SetNoteRequest { key: note(), value: "example".into(), ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Read a note",
+            GetNoteRequest { key: note() },
+            GetResponse {
+                key: note(),
+                value: "example".into(),
+                created: started,
+                updated: started,
+                version: 1,
+                ..Default::default()
+            },
+        )
+        .example(
+            "List the notes",
+            ListNotesRequest::default(),
+            ListNotesResponse { keys: vec![note()], cursor: String::new() },
+        )
+        .example("Delete a note", DeleteNoteRequest { key: note() }, DeleteResponse {})
 }

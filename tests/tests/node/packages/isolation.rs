@@ -79,7 +79,7 @@ async fn a_package_without_grants_reaches_nothing_through_any_endpoint() -> Resu
         ["other-one", "Try"], ["host.other-one", "Try"], ["host.not-there", "Try"], ["no-grants.function", "Deploy"],
         ["account", "Whoami"], ["host.account", "Whoami"], ["host.account", "CreateToken"],
         ["_", "Outcome"], ["host._", "Outcome"], ["_", "Export"],
-        ["secret", "Set", {"key": "commons-project/releases", "value": "[]"}],
+        ["secret", "SetNote", {"key": "commons-project/releases", "value": "[]"}],
         ["space", "Create", {"name": "open", "object": "YQ==", "visibility": "public"}],
     ]);
     assert_eq!(codes(&attempt(&host, "no-grants", others).await?), [403; 12]);

@@ -217,7 +217,7 @@ async fn kill_push(host: &Project, count: u64) -> Result<()> {
     };
     wait::until("the migration", Duration::from_secs(120), has_begun).await?;
     push.kill().await?;
-    host.call("secret.Delete", json!({ "key": "commons-project/lock" })).await?;
+    host.call("secret.DeleteNote", json!({ "key": "commons-project/lock" })).await?;
     host.call("a-one.db.Create", json!({ "table": format!("gate{count}"), "record": { "a": 1 } })).await.map(drop)
 }
 

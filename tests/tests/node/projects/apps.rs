@@ -19,12 +19,12 @@ async fn a_push_gives_an_app_current_urls_and_a_token_of_its_own_account() -> Re
     // push, unless the recorded token was copied from another account.
     let weak = Project { http: node.caller().new_token("staging", &["*"]).await?, ..project.clone() };
     assert_eq!(weak.done("push")?, "");
-    let key = project.call("secret.List", json!({})).await?["keys"][0].take();
-    let note = project.call("secret.Get", json!({ "key": key })).await?["value"].take();
+    let key = project.call("secret.ListNotes", json!({})).await?["keys"][0].take();
+    let note = project.call("secret.GetNote", json!({ "key": key })).await?["value"].take();
     let copied = note.as_str().context("the secret has no value")?.replace("cmn_staging_", "cmn_prod_");
-    project.call("secret.Set", json!({ "key": key, "value": copied })).await?;
+    project.call("secret.SetNote", json!({ "key": key, "value": copied })).await?;
     assert_has(&weak.refused("push")?, &["apps.shop: publishable: "]);
-    project.call("secret.Set", json!({ "key": key, "value": note })).await?;
+    project.call("secret.SetNote", json!({ "key": key, "value": note })).await?;
 
     let uses = "env.API = \"${apps.backend.url}\"\n";
     let new = format!("[apps.admin]\nfolder = \"site\"\n{uses}[apps.backend]\nfolder = \"site\"");

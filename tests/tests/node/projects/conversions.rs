@@ -56,7 +56,7 @@ async fn until_match(project: &Project, query: &str) -> Result<()> {
 
 async fn kill(project: &Project, mut push: tokio::process::Child) -> Result<()> {
     push.kill().await?;
-    project.http.call("/v1/secret/Delete", &json!({"key": "commons-project/lock"})).await?;
+    project.http.call("/v1/secret/DeleteNote", &json!({"key": "commons-project/lock"})).await?;
     Ok(())
 }
 

@@ -94,13 +94,13 @@ async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted()
     assert_has(&project.refused("push")?, &["needs `if_version`"]);
     project.write("migrations/2-raise.js", script)?;
     project.done("push --rerun")?;
-    let keys = project.call("secret.List", json!({"prefix": "commons-project/migrations/"})).await?;
-    project.call("secret.Delete", json!({"key": keys["keys"][0]})).await?;
+    let keys = project.call("secret.ListNotes", json!({"prefix": "commons-project/migrations/"})).await?;
+    project.call("secret.DeleteNote", json!({"key": keys["keys"][0]})).await?;
 
     project.write("migrations/1-cents.js", CENTS)?;
     assert_has(&project.refused("push --rerun")?, &["2-raise has already run"]);
     std::fs::remove_file(project.folder.join("migrations/1-cents.js"))?;
-    assert_has(&project.run("push")?.err, &["2-raise has lost its secret", "up to date"]);
+    assert_has(&project.run("push")?.err, &["2-raise has lost its note", "up to date"]);
     assert_eq!(project.done("push --rerun")?, "");
     assert_eq!(project.tea().await?["price"], 4);
     node.check_no_panic()

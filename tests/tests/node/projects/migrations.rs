@@ -82,16 +82,17 @@ async fn a_push_warns_of_a_script_whose_secret_was_deleted_and_of_one_that_runs_
     project.write("commons.toml", "[databases.app.tables.items]")?;
     project.write("migrations/2-credit.js", credit(1, ""))?;
     project.done("push")?;
-    let key = project.call("secret.List", json!({ "prefix": "commons-project/migrations/" })).await?["keys"][0].take();
+    let key =
+        project.call("secret.ListNotes", json!({ "prefix": "commons-project/migrations/" })).await?["keys"][0].take();
     let key = key.get("name").unwrap_or(&key);
-    let stored = project.call("secret.Get", json!({ "key": key })).await?;
-    project.call("secret.Delete", json!({ "key": key })).await?;
-    assert_has(&project.run("push --dry-run")?.err, &["2-credit has lost its secret", "up to date"]);
+    let stored = project.call("secret.GetNote", json!({ "key": key })).await?;
+    project.call("secret.DeleteNote", json!({ "key": key })).await?;
+    assert_has(&project.run("push --dry-run")?.err, &["2-credit has lost its note", "up to date"]);
 
     // The notes of 0.1.2 do not say which migrations came before.
     let mut note: Value = serde_json::from_str(stored["value"].as_str().context("no note")?)?;
     note["follows"] = Value::Null;
-    project.call("secret.Set", json!({ "key": key, "value": note.to_string() })).await?;
+    project.call("secret.SetNote", json!({ "key": key, "value": note.to_string() })).await?;
     project.write("migrations/1-inserted.js", credit(10, ""))?;
     assert_has(&project.run("push --rerun")?.err, &["1-inserted runs after 2-credit"]);
     assert_eq!(credits(&project).await?, "11");

@@ -133,17 +133,17 @@ async fn one_push_runs_at_a_time_under_the_old_rules_and_the_next_finishes_a_kil
     assert!(!reads("app/posts").await && !reads("app/news").await);
 
     // A push that has lost its lock stops, and leaves the new holder's lock alone.
-    project.call("secret.Set", json!({ "key": LOCK, "value": "other" })).await?;
+    project.call("secret.SetNote", json!({ "key": LOCK, "value": "other" })).await?;
     assert_eq!(first.wait().await?.code(), Some(1));
     assert_has(&std::fs::read_to_string(project.folder.join("push.log"))?, &["lost its lock"]);
-    assert_eq!(project.call("secret.Get", json!({ "key": LOCK })).await?["value"], "other");
-    project.call("secret.Delete", json!({ "key": LOCK })).await?;
+    assert_eq!(project.call("secret.GetNote", json!({ "key": LOCK })).await?["value"], "other");
+    project.call("secret.DeleteNote", json!({ "key": LOCK })).await?;
     assert_eq!(project.releases("status")?, ["interrupted", "done"]);
 
     project.start_migrating().await?.kill().await?;
-    let held = project.call("secret.Get", json!({ "key": LOCK })).await?;
+    let held = project.call("secret.GetNote", json!({ "key": LOCK })).await?;
     assert!((1..=60).contains(&held["ttl"].as_str().context("no ttl")?.parse::<u32>()?), "{held}");
-    project.call("secret.Set", json!({ "key": LOCK, "value": held["value"], "ttl": 1 })).await?;
+    project.call("secret.SetNote", json!({ "key": LOCK, "value": held["value"], "ttl": 1 })).await?;
     project.call("db.Create", json!({ "table": "gate", "record": { "a": 1 } })).await?;
     assert_has(&project.run("push")?.err, &["release 4: tighten", "1 records do not fit", "made 2 changes"]);
     assert!(reads("app/posts").await && reads("app/news").await);

@@ -99,7 +99,7 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
     for level in 0..5 {
         project.write("commons.toml", format!("[databases.logs.tables.logs]\nrules.read = 'level == {level}'"))?;
         project.done("push")?;
-        counts.push(project.call("secret.List", json!({})).await?["keys"].as_array().map(Vec::len));
+        counts.push(project.call("secret.ListNotes", json!({})).await?["keys"].as_array().map(Vec::len));
     }
     assert_eq!(counts[2], counts[4]);
     let commit = git("rev-parse HEAD")?;

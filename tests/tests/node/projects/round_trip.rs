@@ -22,8 +22,8 @@ fn contents(folder: &std::path::Path) -> Result<Vec<(PathBuf, Vec<u8>)>> {
 async fn versions(project: &Project) -> Result<Vec<Value>> {
     let mut versions =
         vec![project.call("account.ListTokens", json!({})).await?["tokens"].as_array().map(Vec::len).into()];
-    for key in project.call("secret.List", json!({})).await?["keys"].as_array().context("no keys")? {
-        versions.push(project.call("secret.Get", json!({ "key": key })).await?["version"].take());
+    for key in project.call("secret.ListNotes", json!({})).await?["keys"].as_array().context("no keys")? {
+        versions.push(project.call("secret.GetNote", json!({ "key": key })).await?["version"].take());
     }
     versions.push(project.call("function.Versions", json!({ "name": "greet" })).await?);
     versions.push(project.call("app.Versions", json!({ "name": "shop" })).await?);

@@ -61,7 +61,7 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
     weak.write("commons.toml", "[databases.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
     assert_has(&weak.refused("push")?, &["commons.toml:2: files", "space:write"]);
     assert_eq!(project.call("db.ListDatabases", json!({})).await?["databases"], json!([]));
-    assert_eq!(project.call("secret.List", json!({})).await?["keys"], json!([]));
+    assert_eq!(project.call("secret.ListNotes", json!({})).await?["keys"], json!([]));
     node.check_no_panic()
 }
 

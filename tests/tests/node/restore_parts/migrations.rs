@@ -10,7 +10,7 @@ fn push(site: &Site, project: &TempDir, flags: &[&str]) -> Result<cli::CommandOu
 
 async fn delete_the_secret_in(site: &Site, advice: &str) -> Result<()> {
     let key = advice.split([' ', ',']).find(|word| word.starts_with("commons-project/")).context("no secret")?;
-    call(&site.shop, "secret/Delete", json!({ "key": key })).await.map(drop)
+    call(&site.shop, "secret/DeleteNote", json!({ "key": key })).await.map(drop)
 }
 
 #[tokio::test]

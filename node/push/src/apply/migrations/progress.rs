@@ -20,8 +20,8 @@ pub fn save(api: &Writer, migration: &mut Migration) -> Result<()> {
         ..SetSecret::new(&key, &value)
     };
     let taken = || Error::Run("another push is running it".into());
-    api.write(secret::SET, request).map_err(|error| if error.has_code(409) { taken() } else { error })?;
-    let stored = api.read(secret::GET, key.into())?;
+    api.write(secret::SET_NOTE, request).map_err(|error| if error.has_code(409) { taken() } else { error })?;
+    let stored = api.read(secret::GET_NOTE, key.into())?;
     migration.version = Some(stored.version);
     if stored.value == value { Ok(()) } else { Err(taken()) }
 }

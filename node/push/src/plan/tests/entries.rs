@@ -55,7 +55,7 @@ pub(super) fn account(history: &[Before]) -> (Writer, Earlier) {
     };
     for before in history {
         match before {
-            SecretSet(value) => store::value(&api, "key", value).unwrap(),
+            SecretSet(value) => store::secret(&api, "key", value).unwrap(),
             ByHand(text) => steps(text).iter_mut().for_each(|step| apply::entries::set(&api, &mut step.entry).unwrap()),
             Pushed(text) => {
                 earlier = Earlier::default();

@@ -51,7 +51,7 @@ async fn a_workers_token_reaches_nothing_else() -> Result<()> {
         ("other-one/Pay", json!({})),
         ("shop-prices.host.other-one/Pay", json!({})),
         ("shop-prices.actor/Deploy", json!({"runtime": "js", "source": "export class A { go() {} }"})),
-        ("shop-prices.secret/Set", json!({"key": "commons-project/releases", "value": "[]"})),
+        ("shop-prices.secret/SetNote", json!({"key": "commons-project/releases", "value": "[]"})),
         ("shop-prices.space/Create", json!({"name": "open", "object": "YQ==", "visibility": "public"})),
     ];
     let of_server = ["account/CreateToken", "account/ListTokens", "_/Outcome", "_/Export"];
