@@ -1,12 +1,10 @@
 //! What differs when a guest handles an endpoint of a package.
 
-use crate::built_in::DB;
 use crate::gateway::GuestCall;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::reader::Reader;
+use sdk::records::Inspector;
 use sdk::{EndUser, Error, Reason, Result};
-use serde::Deserialize;
-use serde::de::IgnoredAny;
 use std::sync::Arc;
 
 const FORBIDDEN: Reason = Reason::forbidden("forbidden");
@@ -52,24 +50,15 @@ pub(crate) fn is_plain_refusal(response: &HttpResponse) -> bool {
 }
 
 /// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.
-pub(crate) fn read_only(mut call: GuestCall) -> GuestCall {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Checks {
-        #[serde(rename = "database")]
-        _database: IgnoredAny,
-        #[serde(rename = "checks")]
-        _checks: IgnoredAny,
-        writes: Vec<IgnoredAny>,
-    }
-    let only_checks = (&*call.service, &*call.endpoint) == (DB, "Transact")
-        && serde_json::from_str::<Checks>(&call.json).is_ok_and(|checks| checks.writes.is_empty());
+pub(crate) fn read_only(mut call: GuestCall, inspector: Option<&dyn Inspector>) -> GuestCall {
+    let only_checks = call.is_own() && inspector.is_some_and(|inspector| inspector.is_harmless(call.spelling()));
     // The code of a package has every scope, but that of a project must not gain any.
     if wire::installation::split(&call.account).is_none() {
         call.scopes.extend((!only_checks).then(|| ONLY_READS.to_string()));
         return call;
     }
-    GuestCall { scopes: vec![if only_checks { format!("{DB}:Transact") } else { "*:read".into() }], ..call }
+    let scope = if only_checks { format!("{}:{}", call.service, call.endpoint) } else { "*:read".into() };
+    GuestCall { scopes: vec![scope], ..call }
 }
 
 /// Returns whether a request's method promises that it changes nothing.

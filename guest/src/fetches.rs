@@ -6,7 +6,7 @@ use crate::effects::{Effects, Stop};
 use crate::engine::{StreamCall, StreamReply};
 use crate::http::HttpRequest;
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, digest, reply_bytes};
-use crate::journal::pass::{OBSERVED_BYTES_MAX, Progress};
+use crate::journal::pass::{Fact, OBSERVED_BYTES_MAX, Progress};
 use crate::outbound::Connections;
 use crate::secrets::Secrets;
 use crate::streams::{Reply, Streams, closed};
@@ -15,9 +15,6 @@ use futures::future::ready;
 use sdk::Result;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-
-const REPEATED: &str = "the retry has sent a request again, such as a POST, that a server had already accepted. Send that \
-    server an idempotency key, or make the request in a step of its own";
 
 /// The fetches of one run.
 #[derive(Default)]
@@ -69,9 +66,6 @@ impl Fetches {
             return Ok(effects.stop(Stop::Diverged));
         }
         let sending = send()?;
-        if effects.lock().pass.repeats_accepted_fetch(fetch.source) {
-            effects.warn(REPEATED.into());
-        }
         effects.lock().pass.open_fetches.insert(fetch.request, Progress::Waiting);
         self.sent().insert(stream, fetch.request);
         Ok(sending.inspect(move |head| self.record(effects, stream, fetch, 0, head)).boxed())
@@ -122,8 +116,9 @@ impl Fetches {
     }
 
     fn record(&self, effects: &Effects, stream: u32, mut fetch: Observed, bytes: usize, piece: &Result<StreamReply>) {
-        if fetch.source == Source::UnsafeFetch && fetch.pieces.is_empty() {
-            effects.lock().pass.has_accepted_fetch |= piece.as_ref().is_ok_and(|head| head.response.status < 400);
+        let is_accepted = fetch.pieces.is_empty() && piece.as_ref().is_ok_and(|head| head.response.status < 400);
+        if fetch.source == Source::UnsafeFetch && is_accepted {
+            effects.lock().pass.note(Fact::AcceptedFetch);
         }
         effects.lock().pass.open_fetches.insert(fetch.request, Progress::Receiving);
         let bytes = bytes + reply_bytes(piece);

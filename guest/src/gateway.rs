@@ -3,13 +3,12 @@
 
 pub use crate::built_in::SERVICES;
 
-use crate::built_in::DB;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::EndUser;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
+use sdk::records::{Call, Inspector};
 use sdk::screen::Release;
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,20 +106,13 @@ impl Invoker {
 }
 
 impl GuestCall {
-    /// Returns whether the call addresses `db`, `host.db` or `NAME.db`.
-    pub(crate) fn is_to_db(&self) -> bool {
-        self.service.rsplit('.').next().is_some_and(|service| service.eq_ignore_ascii_case(DB))
+    pub(crate) fn spelling(&self) -> Call<'_> {
+        Call { service: &self.service, endpoint: &self.endpoint, json: &self.json }
     }
 
-    /// Returns whether the call is a transaction with an empty list of writes, which only checks what it has read.
-    pub(crate) fn only_checks(&self) -> bool {
-        #[derive(Deserialize)]
-        struct Transaction {
-            writes: Vec<IgnoredAny>,
-        }
-        self.is_to_db()
-            && self.endpoint.eq_ignore_ascii_case("Transact")
-            && serde_json::from_str::<Transaction>(&self.json).is_ok_and(|transaction| transaction.writes.is_empty())
+    /// Returns whether the call addresses the guest's own account, and not its host or an installation.
+    pub(crate) fn is_own(&self) -> bool {
+        !self.service.contains('.')
     }
 }
 
@@ -173,6 +165,10 @@ pub trait Gateway: Send + Sync {
     }
     /// Returns the description of an endpoint, if the gateway has one.
     fn endpoint(&self, _service: &str, _endpoint: &str) -> Option<wire::Endpoint> {
+        None
+    }
+    /// Returns the inspector of a built-in service that stores records.
+    fn inspector(&self, _service: &str) -> Option<&'static dyn Inspector> {
         None
     }
     /// Returns whether the request id of a command has been used for an entity other than the one that it addresses.

@@ -49,7 +49,6 @@ mod resources;
 pub mod retries;
 #[cfg(test)]
 mod retry_tests;
-mod returned;
 pub mod run;
 mod running;
 mod secrets;

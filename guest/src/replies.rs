@@ -86,8 +86,8 @@ impl Effects {
     }
 }
 
-/// The id is longer than any guest's name, so the two cannot collide.
-pub(crate) fn entity_of(label: &str, id: &str) -> String {
+/// Returns the entity that stores an invocation. Its key is longer than any guest's name, so the two cannot collide.
+pub fn entity_of(label: &str, id: &str) -> String {
     format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())))
 }
 

@@ -6,10 +6,9 @@ use crate::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report
 use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
 use crate::host::RETRY_AFRESH;
 use crate::http::{HttpRequest, HttpResponse};
-use crate::journal::entry::{Caller, Entry, Source, Write, digest};
+use crate::journal::entry::{Caller, Entry, Observed, Source, Write, digest};
 use crate::journal::mutants::{ACTIVE, Mutant};
-use crate::journal::pass::{Pass, Progress};
-use crate::journal::target::version;
+use crate::journal::pass::{Cause, Pass, Progress};
 use crate::replies::{self, GuestService, Retriable};
 use crate::retries::is_final;
 use crate::run::Guest;
@@ -42,7 +41,8 @@ const CASES: &[Case] = &[
     ("refused refund", &["stopped error log POST", "ok sent POST"], &[Mutant::BranchPastPayment]),
     ("late read", &["stopped sent POST", "ok sent POST"], &[]),
     ("copied read", &["stopped sent error POST", "ok sent POST sent"], &[Mutant::ReplayOverwrittenRead]),
-    ("waiting", &["stopped waiting", "ok new Debit"], &[]),
+    ("waiting", &["needs afresh waiting", "ok new Debit"], &[]),
+    ("afresh waiting", &["ok waiting Debit", "ok new Debit"], &[]),
     ("own mark", &["ok done Debit"], &[]),
     ("claim", &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
     ("booked", &["stopped error POST", "ok booked POST"], &[Mutant::IgnoreLeftover]),
@@ -108,7 +108,7 @@ impl State {
             self.effects.push(request["table"].as_str().unwrap_or(endpoint).into());
             return Ok(());
         }
-        if ![0, self.version].contains(&version(&request["if_version"])) {
+        if ![0, self.version].contains(&request["if_version"].as_str().map_or(0, |digits| digits.parse().unwrap())) {
             return Err(Reason::conflict("other_version").because("changed"));
         }
         self.version += 1;
@@ -247,8 +247,8 @@ impl Code<'_> {
             return self.deliver_or_refund(name, endpoint, is_up).await;
         }
         match name {
-            "waiting" if self.status("jobs").await? == "ready" => self.pay("Debit", "").await,
-            "waiting" => self.set("waiting").await.and(require(false)),
+            "waiting" | "afresh waiting" if self.status("jobs").await? == "ready" => self.pay("Debit", "").await,
+            "waiting" | "afresh waiting" => self.set("waiting").await.and(require(false)),
             "own mark" if self.status("orders").await? == "done" => Ok(()),
             "own mark" => {
                 self.set("done").await?;
@@ -340,9 +340,14 @@ impl Gateway for World {
         endpoint != "Get"
     }
 
-    fn endpoint(&self, service: &str, _: &str) -> Option<Endpoint> {
+    fn inspector(&self, service: &str) -> Option<&'static dyn sdk::records::Inspector> {
+        (service == "db").then_some(&service_db::internals::inspector::RecordInspector)
+    }
+
+    fn endpoint(&self, service: &str, endpoint: &str) -> Option<Endpoint> {
         let mut command = Endpoint::of::<Start<World>>();
         command.table_properties = match service {
+            "wallet" if endpoint == "Debit" => &[Property::SpendsMoney, Property::OnlyCharges],
             "wallet" => &[Property::SpendsMoney],
             "function" => &[Property::RunsFunction],
             _ => &[],
@@ -394,6 +399,7 @@ fn simulate(program: &str, seed: u64) -> String {
         match polls.find(Poll::is_ready) {
             Some(Poll::Ready(Ok(_))) => result = "ok",
             Some(Poll::Ready(Err(error))) if is_final(&error) => result = "stopped",
+            Some(Poll::Ready(Err(error))) if error.detail.contains("If the code waits for") => result = "needs afresh",
             _ => {}
         }
         if result == "ok" && number >= edited_at {
@@ -459,11 +465,34 @@ fn a_post_without_a_stored_reply_is_not_sent_again_after_a_refund() {
         first.open_fetches.insert(request, Progress::Receiving);
         for endpoint in payments {
             let (endpoint, body) = (String::from(*endpoint), digest(endpoint));
-            let payment = Write { endpoint, key: String::new(), number: 1, body, renewals: 0, cache_key: None };
+            let payment = Write { endpoint, key: String::new(), number: 1, body, renewals: 0, reserved: None };
             assert!(first.begin_write(payment).is_ok());
             first.open_fetches.clear();
         }
         assert_eq!(pass_over(first.entries).begin_fetch(request, Source::UnsafeFetch), is_sent_again);
+    }
+}
+
+#[test]
+fn a_pass_that_reads_again_gets_no_stored_read_and_must_repeat_the_writes() {
+    let (request, body) = ((digest(&"read"), 1), digest(&"write"));
+    let read =
+        Observed { request, source: Source::Read, sent: sdk::Time::default(), pieces: vec![Ok(Default::default())] };
+    let write =
+        Write { endpoint: "db.Create".into(), key: String::new(), number: 1, body, renewals: 0, reserved: None };
+    let other = Write { endpoint: "email.Send".into(), body: digest(&"other"), ..write.clone() };
+    let tape = Entry::Tape(sdk::Bytes(vec![1]));
+    let entries = vec![Entry::Caller(Caller::default()), tape, Entry::Reply(read), Entry::Write(write.clone())];
+    assert!(Pass::new(entries.clone(), 4).recorded(request).is_some());
+    for cause in [Cause::Migration, Cause::Finished, Cause::OtherCaller] {
+        let reread = || Pass::new(entries.clone(), 4).reread(cause);
+        let mut pass = reread();
+        assert_eq!((pass.recorded(request), pass.tape().tape.is_empty()), (None, cause == Cause::OtherCaller));
+        assert!(pass.begin_write(other.clone()).is_err());
+        assert!(pass.begin_write(write.clone()).is_ok() && pass.begin_write(other.clone()).is_ok());
+        ACTIVE.set(Some(Mutant::SkipWrites));
+        assert!(reread().begin_write(other.clone()).is_ok(), "the mutant was not detected");
+        ACTIVE.set(None);
     }
 }
 

@@ -8,6 +8,7 @@ use crate::engine::{Failure, Host, Invocation, Language, Program, Report};
 use crate::gateway::{Context, Invoker};
 use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
+use crate::journal::pass::{Cause, Fact, Mode};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TIME_LIMIT, TOO_DEEP, UNSAFE_RETRY};
@@ -141,7 +142,6 @@ impl<'code> Guest<'code> {
         }
         let can_repeat = || visitor.is_none_or(Visitor::can_repeat) && cx.node_context().now().plus(REPLY_TIME) < until;
         let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
-        let mut is_outdated = false;
         loop {
             let host = host();
             effects.prepare(host.id_label())?;
@@ -163,9 +163,10 @@ impl<'code> Guest<'code> {
             has_fetched |= host.counts().has_fetched;
             if matches!(ended, Err(Stop::Diverged)) {
                 let stopped = &effects.lock().pass;
-                has_sent |= stopped.has_accepted_fetch;
+                has_sent |= stopped.knows(Fact::AcceptedFetch);
                 has_recovered |= stopped.has_recovered();
             }
+            let is_outdated = effects.lock().pass.mode == Mode::Reread(Cause::Migration);
             match (ended, replayed.take()) {
                 (Ok(result), _) if !effects.has_failed(&result) => {
                     effects.warn_of_skipped_writes();
@@ -179,11 +180,19 @@ impl<'code> Guest<'code> {
                     if let Some(held) = host.counts().held.take().filter(|_| can_wait) {
                         return Err(held.with_outcome(Outcome::NotRun));
                     }
-                    let is_explained = effects.lock().pass.has_own_failure();
-                    if !can_repeat() || !effects.begin_following_pass() {
+                    let is_explained = effects.lock().pass.has_new_failure();
+                    let has_old_reads = effects.lock().pass.knows(Fact::MigratedTable);
+                    if has_old_reads && can_repeat() && effects.begin_rereading() {
+                        continue;
+                    }
+                    if can_repeat() && effects.begin_following_pass() {
+                        replayed = Some((result, is_explained));
+                    } else if effects.is_misled() && !is_explained && !effects.lock().pass.setup.is_afresh {
+                        effects.note_stuck();
+                        return result.map_err(|error| error.with_outcome(Outcome::Unknown));
+                    } else {
                         return result;
                     }
-                    replayed = Some((result, is_explained));
                 }
                 (Err(Stop::Overtaken), _) if restarts < RESTARTS_MAX && can_repeat() && !effects.policy.runs_once => {
                     restarts += 1;
@@ -191,7 +200,7 @@ impl<'code> Guest<'code> {
                         return Ok(response);
                     }
                 }
-                (Err(Stop::Outdated), _) if can_repeat() && effects.begin_rereading() => is_outdated = true,
+                (Err(Stop::Outdated), _) if can_repeat() && effects.begin_rereading() => {}
                 (Err(Stop::Diverged), None) if is_outdated && !effects.lock().pass.has_new_failure() => {
                     return Err(outdated_reads(&effects.error_of(Stop::Diverged)));
                 }

@@ -22,25 +22,21 @@ use wire::Outcome;
 use wire::error::reasons::{ID_REUSED, NO_LEADER};
 
 /// Each program, with the effects that it may end with.
-const PROGRAMS: [(&str, &[&str]); 12] = [
+const PROGRAMS: [(&str, &[&str]); 9] = [
     ("checkout", &["Create order, Debit ann, Send mail"]),
     ("wages", &["Credit a, Credit b, Credit c, Mark a, Mark b, Mark c"]),
     ("parallel", &["Credit a, Credit b, Credit c, Mark a, Mark b, Mark c"]),
     ("fallback", &["Debit empty", "Create invoice"]),
     ("top-up", &["Create order, Debit empty"]),
-    ("poll", &["Create marker, Send mail"]),
     ("redeploy", &["Debit ann", "Debit bob"]),
     ("caught", &["Debit ann", "Debit bob"]),
-    ("random poll", &["Create order, Send mail"]),
-    ("marker", &["Send mail", r#"Send mail, Set {"key":"k"}"#]),
-    ("read marker", &[r#"Send mail, Set {"key":"k"}"#]),
+    ("late failure", &["Create order, Send mail"]),
     ("plain", &["Debit ann, Send mail"]),
 ];
 /// Programs that handle or call the endpoint of a package.
 const ENDPOINTS: [(&str, &[&str]); 2] =
     [("endpoint", &["Create order, Debit ann, Send mail"]), ("refused by endpoint", &["Book room"])];
-const READS: [&str; 2] = ["Read", "Get"];
-const KEY: &str = r#"{"key":"k"}"#;
+const READS: [&str; 1] = ["Read"];
 /// The number of steps after which there are no more faults.
 const CALM_FROM: u32 = 150;
 const STEPS_MAX: u32 = 600;
@@ -50,7 +46,7 @@ struct State {
     seed: u64,
     draws: u64,
     step: u32,
-    /// The step from which the empty wallet has money, the status is ready and the new code is deployed.
+    /// The step from which the empty wallet has money and the new code is deployed.
     changes_at: u32,
     effects: Vec<String>,
     /// The body and the reply of each write, by its entity and its request id.
@@ -71,7 +67,7 @@ impl State {
     fn answer(&mut self, GuestCall { endpoint, json, request_id, .. }: GuestCall) -> Result<String> {
         let has_changed = self.step >= self.changes_at;
         if READS.contains(&endpoint.as_str()) {
-            return Ok(format!("{} ready={has_changed}", self.effects.join(", ")));
+            return Ok(self.effects.join(", "));
         }
         let key = (json.split('/').next().unwrap().to_string(), request_id);
         if let Some((body, reply)) = self.records.get(&key) {
@@ -110,7 +106,7 @@ impl World {
         let call = |endpoint: &str, json: &str| {
             let service = if name == "restored" { "db" } else { "s" };
             host.call(HostCall::Call {
-                service: if json == KEY { "cache" } else { service }.into(),
+                service: service.into(),
                 endpoint: endpoint.into(),
                 json: json.into(),
                 key: "".into(),
@@ -126,7 +122,6 @@ impl World {
         };
         let seen = match name {
             "plain" | "fallback" | "redeploy" => String::new(),
-            "read marker" => String::from_utf8(call("Get", KEY).await?.body.0).unwrap(),
             _ => String::from_utf8(call("Read", "").await?.body.0).unwrap(),
         };
         let unpaid: Vec<_> = ["a", "b", "c"].into_iter().filter(|one| !seen.contains(&format!("Mark {one}"))).collect();
@@ -166,22 +161,10 @@ impl World {
                 call("Create", &format!("order{}", random())).await?;
                 call("Debit", "empty").await?;
             }
-            "marker" if seen.ends_with("true") => drop(call("Send", "mail").await?),
-            "marker" => {
-                call("Set", KEY).await?;
-                return Err(NO_LEADER.refuse("not ready"));
-            }
-            "read marker" if seen.contains("Set") => {}
-            "read marker" => {
-                call("Set", KEY).await?;
-                let is_ready = call("Read", "").await?.body.0.ends_with(b"true");
-                is_ready.then_some(()).ok_or_else(|| NO_LEADER.refuse("not ready"))?;
-                call("Send", "mail").await?;
-            }
-            "poll" | "random poll" => {
-                call("Create", &if name == "poll" { "marker".into() } else { format!("order{}", random()) }).await?;
-                seen.ends_with("true").then_some(()).ok_or_else(|| NO_LEADER.refuse("not ready"))?;
-                call("Send", "mail").await?;
+            // The code goes on although a write has failed, and only then fails.
+            "late failure" => {
+                let created = call("Create", &format!("order{}", random())).await;
+                call("Send", "mail").await.and(created)?;
             }
             // The faulty code is rolled back, or deployed again, until an attempt succeeds.
             "redeploy" | "caught" => {
@@ -346,14 +329,7 @@ fn every_program_takes_effect_once_under_concurrent_attempts_and_faults() {
 fn the_mutant_of_each_rule_is_detected() {
     use Mutant::*;
     let first = [ForgetTape, WriteBeforeAppend, ForgetReplies, RenewAfterFallback, NeverRenew, WriteAfterConflict];
-    for mutant in first.into_iter().chain([
-        IgnoreRevision,
-        AllowChangedWrite,
-        SkipWrites,
-        NeverFresh,
-        SkipReadMarker,
-        ExtendNoWrite,
-    ]) {
+    for mutant in first.into_iter().chain([IgnoreRevision, AllowChangedWrite, NeverRepeat, ExtendNoWrite]) {
         ACTIVE.set(Some(mutant));
         assert!((0..800).try_for_each(simulate).is_err(), "{mutant:?} was not detected");
     }

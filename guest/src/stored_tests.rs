@@ -88,7 +88,7 @@ fn finish<T>(future: impl Future<Output = T>) -> T {
 
 fn debit(json: &str) -> Write {
     let body = digest(&("wallet.debit", json));
-    Write { endpoint: "wallet.Debit".into(), key: String::new(), number: 1, body, renewals: 0, cache_key: None }
+    Write { endpoint: "wallet.Debit".into(), key: String::new(), number: 1, body, renewals: 0, reserved: None }
 }
 
 fn store_journal(sandbox: &Sandbox, mut entries: Vec<Entry>) {

@@ -1,82 +1,74 @@
 //! What the triggers of functions and workflows share. A *trigger* is a schedule or a topic that invokes a guest.
 //!
-//! Each service passes its own requests for the timers, and decides for itself what happens after a failure.
+//! The `event` service delivers the events of topics. Schedules are timers of the guest's own entity.
 
 use futures::future::BoxFuture;
 use sdk::schedule::Schedule;
 use sdk::trace::{self, Kind, Subject};
-use sdk::{JobState, Read, Request, Result, Time, Tx};
+use sdk::{Backoff, JobState, Read, Request, Result, Retry, Time, Tx};
 use std::time::Duration;
-use wire::endpoint::kind::Command;
+use wire::endpoint::kind::{Command, Handler};
 
 /// The name of the schedule's timer and job.
-pub const SCHEDULE: &str = "schedule";
-/// The name of the timer and the job that deliver the topic's events.
-pub const EVENTS: &str = "events";
-/// The name of the timer that periodically registers the guest again as a watcher of its topic. The topic can lose its
-/// list of watchers in an import, or when the data of its Raft group is lost.
-pub const REWATCH: &str = "rewatch";
-/// The interval of the timer [`REWATCH`].
-pub const REWATCH_AFTER: Duration = Duration::from_secs(3600);
-/// The most events that one job delivers.
-pub const BATCH_MAX: usize = 32;
-/// The delay before the next try if the guest could not be started.
-pub const BLOCKED_WAIT: Duration = Duration::from_secs(3);
-/// How long the `event` service keeps an event.
-const EVENTS_KEPT: Duration = Duration::from_secs(7 * 86_400);
+const SCHEDULE: &str = "schedule";
+const RETRY_AFTER: Duration = Duration::from_secs(3);
 
-/// Sets the timer that runs `tick` at the next time of `schedule`. An empty schedule cancels the timer.
-pub fn start_schedule(tx: &mut Tx, schedule: &str, tick: impl Request<Kind = Command>) -> Result<()> {
-    set_tick(tx, Schedule::parse(schedule).ok().and_then(|schedule| schedule.next(tx.now())), tick)
+/// The scheduled trigger of one service.
+pub trait Scheduled {
+    /// The command of the timer. Its field `why` has the error of a job that was given up.
+    type Tick: Request<Kind = Command>;
+    /// The job for one scheduled time.
+    type Fire: Request<Kind = Handler>;
+    const OVERLAP: Overlap;
+
+    fn tick(name: String) -> Self::Tick;
+    fn fire(name: String, time: Time) -> Self::Fire;
+    /// Adds a warning to the guest's log.
+    fn warn(tx: &mut Tx, text: String) -> Result<()>;
 }
 
-/// Sets the schedule's timer again after it has fired. Returns the scheduled time to run, or `None` if there is no
-/// schedule. If several times were missed during an outage or a pause, only the latest one runs.
-pub fn advance_schedule(tx: &mut Tx, schedule: &str, tick: impl Request<Kind = Command>) -> Result<Option<Time>> {
-    let Ok(schedule) = Schedule::parse(schedule) else { return Ok(None) };
+/// What happens at a scheduled time if the job of the previous one has not ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Overlap {
+    /// The new time is skipped. The job is retried for a minute, because it holds up later times.
+    Skip,
+    /// The new job replaces the old one, which is retried for four days until then.
+    Replace,
+}
+
+/// Sets the timer for the next time of `schedule`. An empty schedule cancels the timer.
+pub fn start_schedule<S: Scheduled>(tx: &mut Tx, schedule: &str) -> Result<()> {
+    if S::OVERLAP == Overlap::Replace {
+        tx.cancel_job(SCHEDULE)?;
+    }
+    set_tick::<S>(tx, Schedule::parse(schedule).ok().and_then(|schedule| schedule.next(tx.now())))
+}
+
+/// Handles [`Scheduled::Tick`]. If several times were missed during an outage or a pause, only the latest one runs.
+pub fn tick<S: Scheduled>(tx: &mut Tx, schedule: &str, why: &str) -> Result<()> {
+    if !why.is_empty() {
+        return S::warn(tx, format!("a scheduled call was given up: {why}"));
+    }
+    let Ok(schedule) = Schedule::parse(schedule) else { return Ok(()) };
     let due = tx.fired().unwrap_or(tx.now());
     let missed = schedule.missed(due, tx.now());
-    set_tick(tx, missed.next, tick)?;
-    Ok(Some(missed.latest.unwrap_or(due)))
+    set_tick::<S>(tx, missed.next)?;
+    let retry = match S::OVERLAP {
+        Overlap::Skip if matches!(tx.job(SCHEDULE)?, Some(JobState::Waiting | JobState::Running)) => {
+            return S::warn(tx, "a scheduled call was skipped, because the previous one is still running".into());
+        }
+        Overlap::Skip => Retry::after(&[RETRY_AFTER; 20]),
+        Overlap::Replace => Retry::backing_off(Backoff::gradual(RETRY_AFTER), 99),
+    };
+    let name = tx.key().to_string();
+    tx.start(SCHEDULE, S::fire(name.clone(), missed.latest.unwrap_or(due)), retry)?.if_failed(S::tick(name))
 }
 
-fn set_tick(tx: &mut Tx, due: Option<Time>, tick: impl Request<Kind = Command>) -> Result<()> {
+fn set_tick<S: Scheduled>(tx: &mut Tx, due: Option<Time>) -> Result<()> {
     match due {
-        Some(due) => tx.set_timer(SCHEDULE, due, tick),
+        Some(due) => tx.set_timer(SCHEDULE, due, S::tick(tx.key().into())),
         None => tx.cancel_timer(SCHEDULE),
     }
-}
-
-/// Returns whether a job is running or waiting to run.
-pub fn is_running(tx: &Tx, job: &str) -> Result<bool> {
-    Ok(matches!(tx.job(job)?, Some(JobState::Waiting | JobState::Running)))
-}
-
-/// Returns a line for the log if the topic has dropped the events between the positions `after` and `start`. The event
-/// that follows them was published at `next`.
-pub fn describe_gap(topic: &str, after: u64, start: u64, next: Time) -> Option<String> {
-    // Positions also jump when a topic that was deleted, or removed for being empty, is created again. They then start
-    // at the time in microseconds.
-    let is_new_topic =
-        start + 1 == next.0.unsigned_abs() / 1000 || Duration::from_micros(start.saturating_sub(after)) >= EVENTS_KEPT;
-    (!is_new_topic)
-        .then(|| format!("events of the topic {topic} from before {next} expired before they were delivered"))
-}
-
-/// Returns a line for the log if the trigger has stood still for longer than events are kept. A topic whose events
-/// have all expired is removed, and leaves no gap to report.
-pub fn describe_long_pause(tx: &Tx, topic: &str) -> Result<Option<String>> {
-    let since = tx.fired().or(tx.timer(REWATCH)?).filter(|due| due.plus(EVENTS_KEPT) <= tx.now());
-    Ok(since.map(|since| {
-        format!("the trigger has waited since {since}: any events of the topic {topic} older than a week have expired")
-    }))
-}
-
-/// Asks for the trace contexts of a batch of events. A trigger runs even if they cannot be read.
-#[doc(hidden)]
-pub async fn read_causes<R: sdk::Request<Response: Default>>(cx: &sdk::Cx, request: R) -> R::Response {
-    // The query is numbered separately, so that the job's other calls keep their request ids.
-    cx.under(" causes").call(request).await.unwrap_or_default()
 }
 
 /// What an event's span continues. The default begins a new trace.

@@ -1,6 +1,6 @@
 //! The errors and warnings that explain why a retry differs from an earlier attempt.
 
-use super::{Effects, Stop};
+use super::{Effects, History, Stop};
 use crate::journal::entry::Write;
 use crate::reasons::{FAILED, unsafe_retry};
 use sdk::Error;
@@ -21,7 +21,7 @@ impl Effects {
         };
         let state = &mut *self.lock();
         state.conflict.get_or_insert(name);
-        state.is_misled |= !state.pass.is_marker(write);
+        state.is_misled = true;
         ID_REUSED.refuse(format!("{detail}. {remedy}")).with_outcome(Outcome::Unknown)
     }
 
@@ -40,17 +40,16 @@ impl Effects {
     }
 
     pub(crate) fn error_of(&self, stop: Stop) -> Error {
-        let has_other_caller = self.lock().has_other_caller;
-        let is_finished = self.lock().is_finished;
+        let history = self.lock().history;
         let error = match stop {
-            Stop::Diverged if is_finished => {
+            Stop::Diverged if history == History::Finished => {
                 let detail = "a call under this request id has run, and its response was not stored";
                 return ID_REUSED.refuse(detail).with_outcome(Outcome::Ran);
             }
             Stop::Blocked(error) => return error,
             Stop::Outdated => FAILED.because("a release has changed the form of records that an earlier attempt has read"),
             Stop::Overtaken => SETTLING.refuse("another attempt under this request id is running: retry to get its response"),
-            Stop::Diverged if has_other_caller => ID_REUSED.refuse(
+            Stop::Diverged if history == History::OtherCaller => ID_REUSED.refuse(
                 "a call under this request id has begun with another body or other headers: repeat that request to finish it",
             ),
             Stop::Diverged => self.error_of_bypass().unwrap_or_else(|| self.error_of_divergence()),

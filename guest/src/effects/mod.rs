@@ -12,7 +12,7 @@ use crate::endpoint::Contract;
 use crate::http::HttpResponse;
 use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
-use crate::journal::pass::{Begun, Conflict, Mode, Pass};
+use crate::journal::pass::{Begun, Cause, Conflict, Mode, Pass};
 use crate::journal::rows::{Loaded, Revision, Store};
 use crate::reasons::FAILED;
 use crate::resources::gateway;
@@ -87,10 +87,7 @@ pub(crate) struct State {
     revision: Revision,
     /// The append in flight, and the number of entries that are stored after it. It outlives the write that began it.
     appending: Option<(Appending, usize)>,
-    /// Whether the journal was begun by a request with another fingerprint.
-    has_other_caller: bool,
-    /// Whether an earlier attempt has succeeded without storing its response.
-    is_finished: bool,
+    history: History,
     /// Whether an earlier attempt may have given the call to a worker.
     was_delegated: bool,
     /// Whether the attempt has its final response. Work that continues after an early response is not journalled.
@@ -101,6 +98,25 @@ pub(crate) struct State {
     is_misled: bool,
     stop: Option<Stop>,
     on_stop: Option<Waker>,
+}
+
+impl State {
+    fn switch_to(&mut self, mut next: Pass) {
+        next.follow(&mut self.pass);
+        (self.pass, self.is_misled, self.conflict, self.stop) = (next, false, None, None);
+    }
+}
+
+/// How an attempt relates to the earlier ones.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum History {
+    /// There is none, or they had the same request and have not succeeded.
+    #[default]
+    Unfinished,
+    /// The journal was begun by a request with another fingerprint.
+    OtherCaller,
+    /// One has succeeded without storing its response.
+    Finished,
 }
 
 /// Why a pass is stopped, or why its result does not count.
@@ -170,10 +186,12 @@ impl Effects {
             return Err(ID_REUSED.refuse(detail).with_outcome(Outcome::Ran));
         }
         let was_delegated = entries.contains(&Entry::Delegated);
-        let is_finished = entries.contains(&Entry::Finished);
-        if is_finished && has_other_caller {
-            return Err(has_run());
-        }
+        let history = match (entries.contains(&Entry::Finished), has_other_caller) {
+            (true, true) => return Err(has_run()),
+            (true, false) => History::Finished,
+            (false, true) => History::OtherCaller,
+            (false, false) => History::Unfinished,
+        };
         // Only journals of edition 2026 do not name their code.
         let names_code = entries.iter().any(|entry| matches!(entry, Entry::Code(_)));
         let has_writes = entries.iter().any(|entry| entry.used_id().is_some());
@@ -184,26 +202,17 @@ impl Effects {
         }
         let mut pass = Pass::new(entries, stored);
         pass.set_gateway(self.store.as_ref().and_then(|store| gateway(&store.cx).ok()));
-        pass.is_strict |= has_other_caller;
-        if is_finished {
-            // The response is made again from new data, so the code's access checks must see new data too.
-            pass = pass.again(Mode::Reread, true);
-        } else if has_other_caller && !self.policy.has_one_caller {
-            // The request id may be somebody else's, so neither caller may see what the other has observed.
-            pass.entries[0] = Entry::Caller(self.caller.clone());
-            pass = pass.again(Mode::Fresh, false);
-            pass.hide_replies();
+        match history {
+            History::Unfinished => {}
+            History::Finished => pass = pass.reread(Cause::Finished),
+            History::OtherCaller if self.policy.has_one_caller => pass.require_journal_first(),
+            History::OtherCaller => {
+                pass.entries[0] = Entry::Caller(self.caller.clone());
+                pass = pass.reread(Cause::OtherCaller);
+            }
         }
         pass.fetched.append(&mut state.pass.fetched);
-        *state = State {
-            pass,
-            revision,
-            has_unchecked_writes,
-            has_other_caller,
-            is_finished,
-            was_delegated,
-            ..State::default()
-        };
+        *state = State { pass, revision, has_unchecked_writes, history, was_delegated, ..State::default() };
         Ok(None)
     }
 
@@ -222,9 +231,17 @@ impl Effects {
         if state.pass.mode == Mode::Replay && state.pass.stored == state.pass.entries.len() {
             state.later = state.pass.following().into_iter();
         }
-        let Some(mut following) = state.later.next() else { return false };
-        following.follow(&mut state.pass);
-        (state.pass, state.is_misled, state.conflict, state.stop) = (following, false, None, None);
+        state.later.next().map(|next| state.switch_to(next)).is_some()
+    }
+
+    /// Begins a pass that reads everything again after a migration, and returns whether that is possible now.
+    pub(crate) fn begin_rereading(&self) -> bool {
+        let state = &mut *self.lock();
+        if state.is_closed || state.appending.is_some() {
+            return false;
+        }
+        state.later = Default::default();
+        state.switch_to(state.pass.reread(Cause::Migration));
         true
     }
 
@@ -244,7 +261,7 @@ impl Effects {
         let mut state = self.lock();
         write.renewals = state.pass.renewals(short_id);
         match state.pass.begin_write(write.clone()) {
-            Err(Conflict::Changed) if !state.pass.is_strict && state.pass.mode == Mode::Replay => {
+            Err(Conflict::Changed) if state.pass.reports_conflicts() => {
                 drop(state);
                 Err(self.conflict(&write))
             }
@@ -270,9 +287,11 @@ impl Effects {
     /// Returns whether a response may begin before the pass has ended.
     pub(crate) fn may_respond(&self) -> bool {
         let state = self.lock();
-        state.is_finished
-            || state.pass.missing().is_none()
-            || state.pass.mode == Mode::Replay && !state.has_other_caller
+        match state.history {
+            History::Finished => true,
+            History::Unfinished if state.pass.mode == Mode::Replay => true,
+            _ => state.pass.missing().is_none(),
+        }
     }
 
     /// Stores what has led to the writes so far. Returns `false` if a concurrent attempt has appended first.
@@ -353,7 +372,7 @@ impl Effects {
         // The next append or read shows how this one has ended.
         let _ = self.finish_append().await;
         self.lock().stop.take().map_or(Ok(()), Err)?;
-        let (has_failed, is_finished) = (self.has_failed(&result), self.lock().is_finished);
+        let (has_failed, is_finished) = (self.has_failed(&result), self.lock().history == History::Finished);
         let has_diverged = self.lock().pass.missing().is_some();
         if is_finished && has_diverged {
             return if has_failed { Err(Stop::Diverged) } else { Ok(result) };

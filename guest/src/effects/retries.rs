@@ -1,9 +1,9 @@
 //! What an attempt decides about the next one: whether it resumes the journal, runs afresh, or is pointless.
 
-use super::{Effects, State, Stop};
+use super::{Effects, History, State, Stop};
 use crate::http::HttpResponse;
 use crate::journal::entry::Entry;
-use crate::journal::pass::{Mode, Pass};
+use crate::journal::pass::Pass;
 use crate::journal::records::Records;
 use crate::reasons::{FAILED, unsafe_retry};
 use sdk::{Error, Result};
@@ -16,8 +16,10 @@ const KEPT_FAILURE: &str = "a failed request is not made again, because the code
     payment or a fallback. If that is why it fails, make the request in a step of its own, or retry it afresh";
 const WOULD_RESEND: &str = "a server has accepted a request such as a POST, which a retry sends again because no write \
     has followed it. Send that server an idempotency key, or make the request in a step of its own";
-const STUCK: &str = "the code fails on what an earlier attempt saw, and does not repeat that attempt's writes on what it \
-    sees now. Retry it afresh, or give it the option retry: \"afresh\"";
+const STUCK: &str = "the code does not repeat the writes of an earlier attempt. Retry it afresh, or give it the option \
+    retry: \"afresh\"";
+const OLD_REPLIES: &str = "This retry has got the replies of an earlier attempt. If the code waits for one of them to \
+    change, or needs a new token, give it the option retry: \"afresh\"";
 
 /// What all passes of an attempt have found.
 #[derive(Default)]
@@ -28,6 +30,7 @@ pub(crate) struct Findings {
     why_final: Option<String>,
     has_paid: bool,
     keeps_failure: bool,
+    may_need_new_replies: bool,
     /// Whether the journal does not keep a fetch such as a `POST` that its server has accepted.
     drops_accepted_fetch: bool,
 }
@@ -75,27 +78,14 @@ impl Effects {
         }
     }
 
-    /// Begins a pass that reads everything again, and returns whether that is possible now.
-    pub(crate) fn begin_rereading(&self) -> bool {
-        let state = &mut *self.lock();
-        if state.is_closed || state.appending.is_some() {
-            return false;
-        }
-        let mut next = state.pass.again(Mode::Reread, true);
-        next.follow(&mut state.pass);
-        state.later = Default::default();
-        (state.pass, state.is_misled, state.conflict, state.stop) = (next, false, None, None);
-        true
-    }
-
     /// Notes that the code wants an empty journal after a failure. It fails if the code must not run.
     pub(crate) fn retry_afresh(&self) -> Result<()> {
-        let State { pass, has_other_caller, is_finished, .. } = &mut *self.lock();
+        let State { pass, history, .. } = &mut *self.lock();
         if pass.entries.contains(&Entry::Halted) {
             return Err(unsafe_retry(not_afresh(&pass.risk_of_emptying().unwrap_or_default())));
         }
         // A request that may be somebody else's, or that follows a success, can only repeat the journalled writes.
-        if !*has_other_caller && !*is_finished {
+        if *history == History::Unfinished {
             pass.setup.is_afresh = true;
         }
         Ok(())
@@ -128,6 +118,7 @@ impl Effects {
         }
         let risk = pass.risk_of_emptying();
         findings.keeps_failure |= pass.keeps_failure();
+        findings.may_need_new_replies = is_decided && !pass.setup.is_afresh && pass.may_fail_on_stored_reply();
         findings.has_paid |= risk.is_some();
         let accepted = |pass: &Pass| pass.entries.iter().filter_map(Entry::reply).filter(|it| it.is_accepted()).count();
         let accepted_before = accepted(pass);
@@ -146,7 +137,7 @@ impl Effects {
         pass.due = pass.entries.len();
     }
 
-    /// Notes that the code fails on the journal's observations, and makes other writes on new ones.
+    /// Notes that no resumed attempt can finish, because the code makes other writes than the journal has.
     pub(crate) fn note_stuck(&self) {
         self.findings().why_final.get_or_insert_with(|| STUCK.into());
     }
@@ -185,8 +176,12 @@ impl Effects {
     #[doc(hidden)]
     pub fn with_advice(&self, message: String) -> String {
         // The advice is given once, although a step passes on the error of its attempt.
-        let is_due = std::mem::take(&mut self.findings().keeps_failure);
-        if is_due { format!("{KEPT_FAILURE}. The failure: {message}") } else { message }
+        let Findings { keeps_failure, may_need_new_replies, .. } = &mut *self.findings();
+        match (std::mem::take(keeps_failure), std::mem::take(may_need_new_replies)) {
+            (true, _) => format!("{KEPT_FAILURE}. The failure: {message}"),
+            (false, true) => format!("{message}\n{OLD_REPLIES}"),
+            (false, false) => message,
+        }
     }
 
     pub(crate) fn warn(&self, warning: String) {

@@ -1,26 +1,32 @@
 //! The calls of an invocation that has a request id.
 
 use super::guard::RecordWrite;
+use super::migrated::Ages;
 use super::{GuestHost, increment, whole};
-use crate::built_in::CACHE;
 use crate::effects::{Stop, no_longer_valid};
 use crate::engine::StreamReply;
 use crate::gateway::{FOR_VISITOR, GuestCall, Invoker};
 use crate::http::HttpResponse;
-use crate::journal::entry::{Digest, RequestKey, Source, Write, digest};
-use crate::journal::pass::Begun;
-use crate::outdated;
+use crate::journal::entry::{RequestKey, Source, Write, digest};
+use crate::journal::pass::{Begun, Fact};
 use crate::resources::gateway;
-use crate::returned::Returned;
 use crate::streams::Reply;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::ready;
+use sdk::records::Summary;
 use sdk::{Error, Result, Time};
-use serde::Deserialize;
 use wire::endpoint::property::Property;
 use wire::error::reasons::ID_REUSED;
 use wire::{Kind, Outcome};
+
+/// What the journal has for a call.
+struct Journalled {
+    request: RequestKey,
+    /// When the call was first made.
+    sent: Time,
+    reply: Option<Result<StreamReply>>,
+}
 
 impl GuestHost<'_, '_> {
     /// Answers the call with which a script's runtime reports `retry: "afresh"`, before the handler begins.
@@ -42,7 +48,7 @@ impl GuestHost<'_, '_> {
     ) -> Result<Reply<'_>> {
         // Calls are numbered per endpoint, so that a call such as a payment keeps its request id even if a retry calls
         // other endpoints before it.
-        let (effects, name) = (self.effects, endpoint.to_lowercase());
+        let name = endpoint.to_lowercase();
         // A retry must never answer a call as the user with the reply that the account has got.
         let body = match self.user_of(&call) {
             Some(user) => digest(&(&name, &call.json, &user.id)),
@@ -50,48 +56,70 @@ impl GuestHost<'_, '_> {
         };
         let request = self.key_of(digest(&(body, &key)));
         let number = if key.is_empty() { increment(self.counts().by_endpoint.entry(name).or_default()) } else { 0 };
-        let (invoker, own_id) = self.context.invoker();
-        let (id, cache_key) = (effects.id_or(own_id), self.note_cache_key(&call));
-        let write = Write { endpoint, key, number, body, renewals: 0, cache_key };
-        let recorded = effects.lock().pass.recorded(request);
+        let write = Write { endpoint, key, number, body, renewals: 0, reserved: None };
+        let recorded = self.effects.lock().pass.recorded(request);
         let sent = recorded.as_ref().map_or_else(|| self.cx.node_context().now(), |reply| reply.sent);
-        let recorded = recorded.and_then(|mut reply| reply.pieces.pop());
-        let observe = move |source, reply: &Result<StreamReply>| effects.observe(request, source, sent, reply);
-        if !writes || call.only_checks() && effects.is_in_no_older_attempt(&write) {
-            self.counts().replayed += u32::from(recorded.is_some());
-            if recorded.is_some() && call.is_to_db() {
-                self.counts().replayed_read.get_or_insert(sent);
-            }
+        let journalled = Journalled { request, sent, reply: recorded.and_then(|mut reply| reply.pieces.pop()) };
+        let summary = writes.then(|| self.summary(&call)).flatten();
+        if !writes {
             // A read keeps its id, because a handler that reads may count its calls to a provider.
-            let request_id = if writes {
-                invoker.request_id("")
-            } else {
-                invoker.request_id(&write.request_id(&id, self.id_label()))
-            };
-            let read = self.note_read(&call, request);
-            return Ok(Box::pin(async move {
-                if let Some(reply) = effects.replay(recorded).await {
-                    self.check_form(&call, sent, &reply).await;
-                    return self.replay_read(&call, read, reply).await;
-                }
-                let reply = self.send(GuestCall { request_id, ..call }).await;
-                observe(Source::Read, &reply);
-                self.note_new_reply(read, &reply);
-                reply
-            }));
+            Ok(self.start_read(GuestCall { request_id: self.request_id(&write), ..call }, journalled))
+        } else if summary.as_ref().is_some_and(|it| it.only_checks) && self.effects.is_in_no_older_attempt(&write) {
+            Ok(self.start_read(call, journalled))
+        } else {
+            self.start_write(call, write, summary, journalled)
         }
-        let records = self.note_write(&call, body);
-        let Some(begun) = effects.begin_write(&write.short_id(&id, self.id_label()), write)? else {
+    }
+
+    fn request_id(&self, write: &Write) -> String {
+        let (invoker, own_id) = self.context.invoker();
+        invoker.request_id(&write.request_id(&self.effects.id_or(own_id), self.id_label()))
+    }
+
+    fn short_id(&self, write: &Write) -> String {
+        write.short_id(&self.effects.id_or(self.context.invoker().1), self.id_label())
+    }
+
+    fn start_read(&self, call: GuestCall, Journalled { request, sent, reply }: Journalled) -> Reply<'_> {
+        let effects = self.effects;
+        self.counts().replayed += u32::from(reply.is_some());
+        if reply.is_some() && self.inspector(&call.service).is_some() {
+            self.counts().ages.read.get_or_insert(sent);
+        }
+        // A first attempt is spared the inspection of its calls.
+        let is_retry = effects.lock().pass.knows(Fact::EarlierWrites);
+        let hidden = effects.lock().pass.written_since(request);
+        Box::pin(async move {
+            if let Some(reply) = effects.replay(reply).await {
+                self.check_form(&call, sent, &reply).await;
+                return if is_retry { self.replay_read(&call, hidden, reply).await } else { reply };
+            }
+            let inspected = is_retry.then(|| call.clone());
+            let reply = self.send(call).await;
+            effects.observe(request, Source::Read, sent, &reply);
+            inspected.inspect(|call| self.note_new_reply(call, &reply));
+            reply
+        })
+    }
+
+    fn start_write(
+        &self,
+        mut call: GuestCall,
+        write: Write,
+        summary: Option<Summary>,
+        Journalled { request, sent, reply: recorded }: Journalled,
+    ) -> Result<Reply<'_>> {
+        let (effects, found) = (self.effects, gateway(self.cx)?.endpoint(&call.service, &call.endpoint));
+        let is_retry = effects.lock().pass.knows(Fact::EarlierWrites);
+        let records = is_retry.then(|| self.note_write(&call, found.as_ref(), write.body)).flatten();
+        let Some(begun) = effects.begin_write(&self.short_id(&write), write)? else {
             return Ok(effects.stop(Stop::Diverged));
         };
-        effects.lock().changed.add(&call.service, &call.json);
-        let mut call =
-            GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.id_label())), ..call };
-        let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
-        if is_for_visitor {
+        effects.lock().changed.add(&call.service, summary.as_ref());
+        call.request_id = self.request_id(&begun.write);
+        if self.context.invoker().0 == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor) {
             call.request_id.insert_str(0, FOR_VISITOR);
         }
-        let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
         // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
         // something new, such as the answer of a provider. The endpoint of an installation may only read, and store nothing.
         let repeats_reply = match &found {
@@ -102,9 +130,8 @@ impl GuestHost<'_, '_> {
         let runs_code = may_only_read || found.as_ref().is_some_and(|found| found.has(Property::RunsFunction));
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
-        let replayed_read = self.counts().replayed_read.filter(|_| is_new);
-        let received = if is_new { self.counts().returned.clone() } else { Returned::default() };
-        let expected = Returned::by(self.cx, effects, &call, &begun);
+        let ages = if is_new { self.counts().ages.clone() } else { Ages::default() };
+        let returning = summary.and_then(|it| Some((self.time_of_returning(&it, &begun)?, call.service.clone(), it)));
         let (running, has_reply) = oneshot::channel();
         let previous = self.counts().latest_write.replace(has_reply);
         Ok(Box::pin(async move {
@@ -131,7 +158,7 @@ impl GuestHost<'_, '_> {
                     let frees = found.is_some_and(|found| found.frees);
                     let reply = match is_read {
                         true => self.send(call).await,
-                        false => self.write(call, &begun, records, frees, replayed_read, received).await,
+                        false => self.write(call, &begun, records, frees, ages).await,
                     };
                     if let Err(error) = &reply
                         && !is_read
@@ -140,18 +167,20 @@ impl GuestHost<'_, '_> {
                         return effects.stop(Stop::Blocked(no_longer_valid(&begun.write, error))).await;
                     }
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
-                        observe(if is_read { Source::Read } else { Source::Write }, &reply);
+                        effects.observe(request, if is_read { Source::Read } else { Source::Write }, sent, &reply);
                     }
                     reply
                 }
             };
             let reply =
                 reply.map_err(|error| if error.is(&ID_REUSED) { effects.conflict(&begun.write) } else { error });
-            self.counts().returned.add(expected, &reply);
+            if let (Some((first_sent, service, summary)), Ok(reply)) = (returning, &reply) {
+                self.note_returned(&service, summary, first_sent, reply);
+            }
             if is_read {
                 effects.lock().pass.end_read(begun, request);
             } else if let Err(error) = &reply {
-                let short_id = begun.write.short_id(&id, self.id_label());
+                let short_id = self.short_id(&begun.write);
                 effects.lock().pass.fail_write(begun, request, short_id, error);
             }
             reply
@@ -167,23 +196,6 @@ impl GuestHost<'_, '_> {
         state.has_unchecked_writes && was_sent && is_invalid && !state.pass.has_failed_before(request)
     }
 
-    /// Returns the key of a `cache.Set`. Any other call of `cache` is noted as a read.
-    fn note_cache_key(&self, call: &GuestCall) -> Option<Digest> {
-        #[derive(Deserialize)]
-        struct Keyed {
-            key: String,
-        }
-        if !call.service.eq_ignore_ascii_case(CACHE) {
-            return None;
-        }
-        let key = serde_json::from_str::<Keyed>(&call.json).ok().map(|keyed| digest(&keyed.key));
-        if call.endpoint.eq_ignore_ascii_case("Set") {
-            return key;
-        }
-        self.effects.lock().pass.cache_reads.push(key);
-        None
-    }
-
     /// Sends a write once the journal has everything that led to it.
     async fn write(
         &self,
@@ -191,8 +203,7 @@ impl GuestHost<'_, '_> {
         begun: &Begun,
         records: Option<RecordWrite>,
         frees: bool,
-        replayed_read: Option<Time>,
-        received: Returned,
+        ages: Ages,
     ) -> Result<StreamReply> {
         if !self.effects.store_before_write(frees).await? {
             return self.effects.stop(Stop::Overtaken).await;
@@ -204,8 +215,7 @@ impl GuestHost<'_, '_> {
         if may_have_moved && gateway(self.cx)?.ran_on_another_entity(call.clone()).await? {
             return Err(self.effects.conflict(&begun.write));
         }
-        received.check(self.cx, &call).await?;
-        outdated::check_replay(self.cx, &call, replayed_read).await?;
+        self.check_ages(&call, &ages).await?;
         match records {
             Some(records) => Box::pin(self.send_guarded(call, &records, begun, frees)).await,
             None => self.send(call).await,

@@ -3,10 +3,10 @@
 mod calls;
 mod endpoints;
 mod guard;
-mod old_forms;
-mod old_rows;
+mod migrated;
+mod replayed;
 
-use crate::built_in::{CACHE, DB, SECRET};
+use crate::built_in::{SECRET, STORES};
 use crate::effects::{Effects, Stop};
 use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{
@@ -17,10 +17,8 @@ use crate::fetches::Fetches;
 use crate::gateway::{Context, GuestCall, Invoker};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source};
-use crate::journal::target::Target;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
-use crate::returned::Returned;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
 use crate::streams::{Reply, Streams, response_of};
 use crate::visit::Visitor;
@@ -29,6 +27,7 @@ use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
+use sdk::records::{Inspector, Summary, Target};
 use sdk::screen::Release;
 use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde_json::{Value, json};
@@ -73,17 +72,15 @@ pub struct Counts {
     pub has_unknown_write: bool,
     /// How many of the calls an earlier attempt had made. They do not count towards the limit.
     replayed: u32,
-    /// When the first read of `db` that the journal has answered was really made.
-    replayed_read: Option<Time>,
-    returned: Returned,
-    /// The renames of each table whose replayed records have been checked for an old form.
-    renames: BTreeMap<String, old_forms::Renames>,
-    /// The schema of each database from which the code has got replayed records through `expand`.
-    schemas: BTreeMap<String, serde_json::Value>,
+    ages: migrated::Ages,
+    /// The tables that have not been migrated since the stored reads of them.
+    unmigrated: BTreeSet<Target>,
+    /// The schemas that a retry has needed, by service and database.
+    schemas: BTreeMap<(String, String), Arc<Value>>,
     /// The records that the code has last got from an earlier attempt.
     replayed_records: BTreeSet<Target>,
     /// The SQL queries whose results it has got from there.
-    replayed_queries: Vec<Arc<old_rows::ReplayedQuery>>,
+    replayed_queries: Vec<Arc<replayed::ReplayedQuery>>,
     /// Is held while a write to a replayed record is in flight.
     guarded_writes: Arc<tokio::sync::Mutex<()>>,
     /// The error of a call that can succeed once a migration has ended.
@@ -171,10 +168,24 @@ impl GuestHost<'_, '_> {
         Err(LIMIT_EXCEEDED.because(format!("one invocation may make at most {CALLS_MAX} calls and fetches")))
     }
 
-    /// Returns whether a call certainly has no effect. The reads of other services may reach a provider.
+    /// Returns the inspector of a service that stores records, also if it is that of the host or of an installation.
+    fn inspector(&self, service: &str) -> Option<&'static dyn Inspector> {
+        gateway(self.cx).ok()?.inspector(service.rsplit('.').next()?)
+    }
+
+    fn summary(&self, write: &GuestCall) -> Option<Summary> {
+        self.inspector(&write.service)?.summary(write.spelling())
+    }
+
+    /// Ends the attempt as the loss of its node would.
+    async fn interrupt<T: 'static>(&self, error: Error) -> T {
+        self.effects.stop(Stop::Blocked(error.by_cluster().with_outcome(Outcome::Unknown))).await
+    }
+
+    /// Returns whether a call certainly has no effect.
     fn only_reads_rows(&self, call: &HostCall) -> bool {
         let HostCall::Call { service, endpoint, .. } = call else { return false };
-        matches!(&**service, DB | CACHE) && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
+        STORES.contains(&&**service) && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
     }
 
     fn key_of(&self, digest: Digest) -> RequestKey {
@@ -203,7 +214,7 @@ impl GuestHost<'_, '_> {
     async fn send(&self, call: GuestCall) -> Result<StreamReply> {
         let (policy, is_for_job) = (self.effects.policy, self.context.invoker().0 == Invoker::Trigger);
         let sending = async {
-            outdated::check(self.cx, &call, self.began).await?;
+            self.check_not_outdated(&call).await?;
             let calling = match self.user_of(&call) {
                 Some(user) => gateway(self.cx)?.call_for(user, call),
                 None => gateway(self.cx)?.call(call),
@@ -249,7 +260,7 @@ impl GuestHost<'_, '_> {
             time: self.time_left(),
             release: Release::parse(&self.settings.release).ok(),
         };
-        if self.effects.only_reads() { read_only(call) } else { call }
+        if self.effects.only_reads() { read_only(call, self.inspector(service)) } else { call }
     }
 
     /// Resolves an environment variable that may refer to a secret. The scope for reading secrets was checked when the
@@ -358,6 +369,10 @@ impl GuestHost<'_, '_> {
 fn increment(count: &mut u32) -> u32 {
     *count += 1;
     *count
+}
+
+fn json_of(reply: &StreamReply) -> Value {
+    wire::exact::parse(&String::from_utf8_lossy(&reply.response.body.0)).unwrap_or_default()
 }
 
 fn whole(response: HttpResponse) -> StreamReply {

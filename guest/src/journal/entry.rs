@@ -1,8 +1,8 @@
 //! The entries of a journal. They are stored, so variants may only be added at the end.
 
-use crate::built_in::DB;
 use crate::engine::StreamReply;
 use crate::http::HttpResponse;
+use sdk::records::Summary;
 use sdk::{Bytes, Result, Time, hex};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -85,23 +85,14 @@ pub struct Changed {
 }
 
 impl Changed {
-    /// Adds a write to `service` with the request `json`. A part in `host.db` or `NAME.db` keeps that prefix.
-    pub fn add(&mut self, service: &str, json: &str) {
-        #[derive(Deserialize)]
-        struct Target {
-            database: Option<String>,
-            table: Option<String>,
+    /// Adds a write to `service`, which has a summary if that stores records. A part in `host.db` or `NAME.db` keeps
+    /// that prefix.
+    pub fn add(&mut self, service: &str, write: Option<&Summary>) {
+        let prefix = service[..service.rfind('.').map_or(0, |dot| dot + 1)].to_ascii_lowercase();
+        match write {
+            Some(write) => _ = self.parts.insert(format!("{prefix}{}", write.part)),
+            None => self.has_other_effects = true,
         }
-        let (prefix, service) = service.split_at(service.rfind('.').map_or(0, |dot| dot + 1));
-        let target = service.eq_ignore_ascii_case(DB).then(|| serde_json::from_str::<Target>(json).ok()).flatten();
-        let Some(Target { database, table }) = target else {
-            self.has_other_effects = true;
-            return;
-        };
-        let path = database.map(|name| name + "/").or(table).unwrap_or_default();
-        let part = path.split_inclusive('/').next().unwrap_or("default");
-        let part: String = part.replace('-', "_").chars().take(NAME_CHARS_MAX).collect();
-        self.parts.insert(format!("{prefix}{part}").to_ascii_lowercase());
     }
 }
 
@@ -227,8 +218,8 @@ pub struct Write {
     pub body: Digest,
     /// How many earlier request ids its name has had, because of refusals, branches and emptied journals.
     pub renewals: u32,
-    /// For a `cache.Set`, the digest of the key that it overwrites.
-    pub cache_key: Option<Digest>,
+    /// Unused. Stored journals can have a digest here.
+    pub reserved: Option<Digest>,
 }
 
 impl Write {

@@ -16,14 +16,12 @@ pub enum Mutant {
     IgnoreRevision,
     /// A write is sent although it differs from its entry.
     AllowChangedWrite,
-    /// Code that runs on fresh observations may leave out journalled writes.
+    /// Code that reads everything again may leave out journalled writes.
     SkipWrites,
-    /// Code never gets fresh observations.
-    NeverFresh,
-    /// Rule 6: code that has caught the refusal of a changed write may go on writing.
+    /// A request that has failed is never made again.
+    NeverRepeat,
+    /// Code that has caught the refusal of a changed write may go on writing.
     WriteAfterConflict,
-    /// Rule 7: a `cache.Set` may be skipped although the code reads its key.
-    SkipReadMarker,
     /// A call gets a new request id although its endpoint refused only after it had written.
     RenewAfterEffect,
     /// An attempt succeeds although a restore has undone its writes.

@@ -4,19 +4,24 @@
 //! another cause, so their numbers say nothing about the journalled ones. Such a write gets a request id of its own,
 //! provided that it cannot be a second copy of an earlier write. The journal then has a *branch*.
 
-use super::{Mode, Pass};
+use super::{Fact, Mode, Pass};
 use crate::journal::entry::{Digest, Entry, RequestKey, Write};
 use crate::journal::mutants::Mutant;
-use crate::journal::target::{Change, Effect, Target};
+use crate::journal::target::Made;
+use sdk::records::{Change, Effect, Target};
 use std::collections::BTreeMap;
 
 /// The changes of each write of a retry, by [`Write::body`]. They are not stored, because each retry begins by
 /// repeating those writes.
-pub type Addressed = BTreeMap<Digest, Vec<Change>>;
+pub type Addressed = BTreeMap<Digest, Vec<Made>>;
 
 impl Pass {
-    fn changes_of(&self, write: &Write) -> &[Change] {
+    fn made_by(&self, write: &Write) -> &[Made] {
         self.addressed.get(&write.body).map_or(&[], Vec::as_slice)
+    }
+
+    fn changes_of(&self, write: &Write) -> Vec<&Change> {
+        self.made_by(write).iter().map(|made| &made.change).collect()
     }
 
     pub(super) fn has_branch(&self) -> bool {
@@ -31,9 +36,9 @@ impl Pass {
     /// Returns whether a new write may be made although its number is taken.
     pub(super) fn may_branch(&self, write: &Write) -> bool {
         let has_other_cause = match self.mode {
-            Mode::Replay => self.may_have_timed_out || self.has_branch(),
-            Mode::RepeatFailures | Mode::RepeatTimeouts => true,
-            Mode::Reread | Mode::Fresh => false,
+            Mode::Replay => self.knows(Fact::MissingResponse) || self.has_branch(),
+            Mode::Repeat(_) => true,
+            Mode::Reread(_) => false,
         };
         // A payment on the other path may be a refund, which must not stay unnoticed beside a delivery.
         let leaves_payment = self.skipped().any(|old| self.may_pay(old)) && !Mutant::BranchPastPayment.is_on();
@@ -92,34 +97,34 @@ impl Pass {
             _ => false,
         };
         let mut later = self.entries.iter().skip_while(|entry| !is_failure(entry));
-        let may_repeat = self.has_replayed_failure && !self.has_accepted_fetch;
-        self.has_new_read && (!may_repeat || later.any(may_be_fallback))
+        let may_repeat = self.knows(Fact::StoredFailure) && !self.knows(Fact::AcceptedFetch);
+        self.knows(Fact::NewRead) && (!may_repeat || later.any(may_be_fallback))
     }
 
     /// Returns whether the code has got a stored failure whose request is not made again.
     pub fn keeps_failure(&self) -> bool {
-        self.has_replayed_final_failure || self.has_replayed_failure && self.may_fail_on_read()
+        self.knows(Fact::FinalFailure) || self.knows(Fact::StoredFailure) && self.may_fail_on_read()
     }
 
     /// Returns a write with which the code has answered a failure by taking back an earlier one, as in releasing a lock.
     /// A pass that repeated the failed request would wrongly take the earlier write to be in effect.
     pub fn release_after_failure(&self) -> Option<&Write> {
-        let would_repeat = self.has_replayed_failure && !self.has_new_failure && !self.may_fail_on_read();
+        let would_repeat = self.knows(Fact::StoredFailure) && !self.knows(Fact::NewFailure) && !self.may_fail_on_read();
         if !would_repeat || self.setup.is_afresh || Mutant::IgnoreRelease.is_on() {
             return None;
         }
-        let (mut changes, mut before_failure): (Vec<&Change>, _) = (vec![], 0);
+        let (mut changes, mut before_failure): (Vec<&Made>, _) = (vec![], 0);
         for entry in &self.entries {
             match entry {
                 Entry::Reply(reply) if self.replies.get(&reply.request).is_some_and(|it| it.has_failed()) => {
                     before_failure = changes.len();
                 }
                 Entry::Write(write) if self.refused.iter().all(|refused| refused.write != *write) => {
-                    let releases = |change: &Change| changes[..before_failure].iter().any(|old| change.releases(old));
-                    if self.changes_of(write).iter().any(releases) {
+                    let releases = |change: &Made| changes[..before_failure].iter().any(|old| change.releases(old));
+                    if self.made_by(write).iter().any(releases) {
                         return Some(write);
                     }
-                    changes.extend(self.changes_of(write));
+                    changes.extend(self.made_by(write));
                 }
                 _ => {}
             }
@@ -129,7 +134,7 @@ impl Pass {
 
     /// Returns a write of another path whose value a field still has, although this pass takes the field to be its own.
     pub fn leftover(&self) -> Option<&Write> {
-        if !self.has_history || Mutant::IgnoreLeftover.is_on() {
+        if !self.knows(Fact::EarlierWrites) || Mutant::IgnoreLeftover.is_on() {
             return None;
         }
         let mut last_writes = BTreeMap::new();
@@ -150,6 +155,7 @@ impl Pass {
         if !self.has_branch() {
             self.entries.push(Entry::Branch);
         }
+        assert!(!self.mode.replaces_journal() || self.missing().is_none(), "new reads may explain a changed write");
         // If the code goes on to repeat an earlier write to the same record, as in a `finally`, that must come last.
         let is_superseded = |old: &&Write| {
             old.key.is_empty() && self.changes_of(write).iter().any(|change| self.overwrites(old, &change.target))

@@ -55,6 +55,8 @@ impl Pass {
         kept.extend(rest.into_iter().filter(|entry| !entry.is_observation()));
         let renewed = dropped.iter().filter(|refused| refused.is_stored);
         kept.extend(renewed.map(|refused| Entry::Renewed(refused.short_id.clone(), refused.write.renewals + 1)));
+        let count = |entries: &[Entry]| entries.iter().filter_map(Entry::write).count();
+        assert!(count(&kept) + dropped.len() >= count(&self.entries), "only writes without an effect are dropped");
         let has_writes = kept.iter().any(|entry| matches!(entry, Entry::Write(_) | Entry::Renewed(..)));
         self.due = if self.stored > 0 || has_writes && !self.mode.replaces_journal() { kept.len() } else { 0 };
         if !kept.starts_with(&self.entries[..self.stored]) {

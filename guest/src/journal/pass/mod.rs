@@ -1,15 +1,16 @@
 //! The rules of one *pass*, which is one run of the code against a journal.
 //!
-//! An attempt begins with a pass in [`Mode::Replay`]. If that fails, the journal's own observations may be the cause,
-//! as for code that reads a status, writes a marker and throws until the status is ready. The attempt then makes
-//! further passes, which rely on less of the journal.
+//! An attempt begins with a pass in [`Mode::Replay`]. If that fails on a stored failure, a second pass makes the failed
+//! requests again. [`modes`] has every change of mode.
 
 mod afresh;
 mod branches;
 mod ending;
+mod modes;
 mod payments;
 mod writes;
 
+pub use modes::{Cause, Fact, Mode};
 pub use payments::Progress;
 
 use super::entry::{Digest, Entry, Observed, RequestKey, Source, Write};
@@ -18,6 +19,7 @@ use crate::engine::Replay;
 use crate::gateway::Gateway;
 use crate::outdated::is_held;
 use branches::Addressed;
+use modes::{Order, Timers};
 use payments::Paid;
 use sdk::Error;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,28 +28,6 @@ use wire::Outcome;
 
 /// The most bytes of observations in a journal.
 pub const OBSERVED_BYTES_MAX: usize = 1 << 20;
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Mode {
-    /// The code gets every stored observation, including failures, because it may have written a fallback for them.
-    #[default]
-    Replay,
-    /// Requests that failed are made again.
-    RepeatFailures,
-    /// In addition, timers take their real time, so that a fetch which timed out can succeed.
-    RepeatTimeouts,
-    /// The code gets new replies, but the same time and random values.
-    Reread,
-    /// The code gets only new observations.
-    Fresh,
-}
-
-impl Mode {
-    /// Returns whether the pass collects a journal of its own, which its first new write stores in place of the old.
-    pub fn replaces_journal(self) -> bool {
-        matches!(self, Mode::Reread | Mode::Fresh)
-    }
-}
 
 /// A write that has begun.
 pub struct Begun {
@@ -111,69 +91,45 @@ pub struct Setup {
 pub struct Pass {
     pub setup: Setup,
     pub mode: Mode,
+    order: Order,
+    facts: BTreeSet<Fact>,
+
     /// The journal, followed by what this pass has added.
     pub entries: Vec<Entry>,
     /// How many entries are stored.
     pub stored: usize,
     /// How many entries must be stored before another write is sent.
     pub due: usize,
-    /// Whether the pass may make a new write, or succeed, only after it has repeated every journalled write.
-    pub is_strict: bool,
-    /// The writes of the journal, each with whether this pass has repeated it.
-    journalled: Vec<(Write, bool)>,
-    /// Journalled writes that need no repeating, because they were refused or are markers.
-    optional: Vec<Write>,
-    /// Whether a `cache.Set` whose key the code does not read is only a *marker*, which a retry may skip.
-    allows_markers: bool,
-    /// The keys of the cache that the code has read. `None` stands for all of them.
-    pub cache_reads: Vec<Option<Digest>>,
+    observed_bytes: usize,
+
     /// The replies of the journal.
     replies: BTreeMap<RequestKey, Observed>,
     /// The fetches that this attempt has made. A later pass does not send them again.
     pub fetched: BTreeMap<RequestKey, Observed>,
-    /// Whether only safe fetches may be sent until the journalled writes have been repeated.
-    avoids_unsafe_fetches: bool,
-    observed_bytes: usize,
-    /// Whether the journal had a recording of the engine when the pass began.
-    had_tape: bool,
-    has_replayed_failure: bool,
-    /// Whether the earlier attempt made a write while a fetch had no reply.
-    may_have_timed_out: bool,
-    /// Whether a request that was really sent has failed, which is a likelier cause of failure than the journal.
-    has_new_failure: bool,
-    /// Whether a server has accepted a fetch such as a `POST` that was really sent.
-    pub has_accepted_fetch: bool,
-    /// Whether a server has refused a fetch, perhaps because a replayed token has expired.
-    has_refused_fetch: bool,
-    /// Whether the status of such a refusal was 401 or 403.
-    has_denied_fetch: bool,
-    /// Whether a read or a safe fetch was really sent, whose reply may be the cause of a failure.
-    has_new_read: bool,
     /// The fetches after the last journalled write that have no reply yet.
     unanswered: Vec<RequestKey>,
+    pub open_fetches: BTreeMap<RequestKey, Progress>,
+
+    /// The writes of the journal, each with whether this pass has repeated it.
+    journalled: Vec<(Write, bool)>,
+    /// Journalled writes that need no repeating, because they were refused.
+    optional: Vec<Write>,
+    /// The writes that this pass of a retry has begun.
+    begun: BTreeSet<Write>,
+    pub addressed: Addressed,
     refused: Vec<Refused>,
     /// For each write that may have taken effect, how many refusals the code had received when it began.
     refusals_seen: Vec<usize>,
-    /// Whether an earlier attempt has left any write in the journal.
-    pub has_history: bool,
-    pub addressed: Addressed,
-    /// The writes that this pass of a retry has begun.
-    begun: BTreeSet<Write>,
+
     paid: Paid,
     /// The payment before which the pass has tried to do something new.
     bypassed: Option<Write>,
-    /// Whether the code has got a failure that a payment has followed.
-    has_replayed_final_failure: bool,
-    /// Whether an earlier pass has got the status 401 or 403.
-    follows_denial: bool,
-    pub open_fetches: BTreeMap<RequestKey, Progress>,
-    /// Whether the journal that this pass replaces has a fetch such as a `POST` that its server accepted.
-    had_accepted_fetch: bool,
 }
 
 impl Pass {
     /// Begins a pass in [`Mode::Replay`] over entries of which the first `stored` are stored.
     pub fn new(entries: Vec<Entry>, stored: usize) -> Pass {
+        assert!(stored <= entries.len(), "a pass has every stored entry");
         let reply = |entry: &Entry| match entry {
             Entry::Reply(observed) if !Mutant::ForgetReplies.is_on() => Some((observed.request, observed.clone())),
             _ => None,
@@ -181,85 +137,28 @@ impl Pass {
         let superseded: Vec<&Write> =
             entries.iter().filter(|entry| matches!(entry, Entry::Superseded(_))).filter_map(Entry::used_id).collect();
         let writes = entries.iter().filter_map(Entry::write).filter(|write| !superseded.contains(write));
+        let fact = |entry: &Entry| match entry {
+            Entry::Tape(_) => Some(Fact::EarlierTape),
+            _ => entry.used_id().map(|_| Fact::EarlierWrites),
+        };
         Pass {
-            has_history: entries.iter().any(|entry| entry.used_id().is_some()),
-            is_strict: entries.contains(&Entry::Incomplete),
+            order: if entries.contains(&Entry::Incomplete) { Order::JournalFirst } else { Order::Any },
+            facts: entries.iter().filter_map(fact).collect(),
             journalled: writes.map(|write| (write.clone(), false)).collect(),
             replies: entries.iter().filter_map(reply).collect(),
             observed_bytes: entries.iter().map(Entry::observed_bytes).sum(),
-            allows_markers: !entries.contains(&Entry::Incomplete),
-            had_tape: entries.iter().any(Entry::is_tape),
             entries,
             stored,
             ..Pass::default()
         }
     }
 
-    /// Returns the passes that follow this failed replay, whose entries must all be stored.
-    pub fn following(&self) -> Vec<Pass> {
-        if self.setup.is_afresh || self.release_after_failure().is_some() {
-            return vec![];
-        }
-        let had_failure = self.has_replayed_failure || self.may_have_timed_out;
-        let is_explained = self.has_new_failure() || had_failure && self.may_fail_on_read();
-        let mut passes = vec![];
-        if !self.has_new_failure && !self.may_fail_on_read() {
-            // A fetch without a reply has timed out, or else belongs to a parallel branch that the failure cut short.
-            let is_strict = self.is_strict || is_explained;
-            let repeat = |mode| Pass { is_strict, ..self.again(mode, false) };
-            passes.extend(self.has_replayed_failure.then(|| repeat(Mode::RepeatFailures)));
-            passes.extend(
-                (self.may_have_timed_out && self.had_tape && !is_explained).then(|| repeat(Mode::RepeatTimeouts)),
-            );
-        }
-        if !self.replies.is_empty() {
-            // A server that is down, or a refused debit, is no reason to charge a card again.
-            passes.push(self.again(Mode::Reread, is_explained && !self.has_refused_fetch));
-        }
-        // With new random values, a fetch would also have a new idempotency key.
-        passes.extend(self.had_tape.then(|| self.again(Mode::Fresh, !self.has_denied_fetch)));
-        passes.retain(|_| !Mutant::NeverFresh.is_on());
-        passes
+    pub fn note(&mut self, fact: Fact) {
+        self.facts.insert(fact);
     }
 
-    /// Returns another pass over the same entries.
-    pub fn again(&self, mode: Mode, avoids_unsafe_fetches: bool) -> Pass {
-        let optional = self.last_refusals().map(|refused| refused.write.clone()).collect();
-        let mut next = Pass { mode, optional, avoids_unsafe_fetches, ..Pass::new(self.entries.clone(), self.stored) };
-        next.setup = self.setup.clone();
-        next.paid = self.binding_payments();
-        if mode.replaces_journal() {
-            next.had_accepted_fetch = next.replies.values().any(Observed::is_accepted);
-            next.fetched = std::mem::take(&mut next.replies);
-            next.fetched.retain(|_, reply| avoids_unsafe_fetches && reply.source == Source::UnsafeFetch);
-            next.entries.retain(|entry| match entry {
-                Entry::Tape(_) => mode == Mode::Reread,
-                Entry::Returning(..) | Entry::Guard(..) | Entry::Emptied(_) | Entry::Kept(_) => true,
-                Entry::Branch | Entry::Superseded(_) => true,
-                _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited | Entry::Secrets { .. }),
-            });
-            next.observed_bytes = next.entries.iter().map(Entry::observed_bytes).sum();
-            next.allows_markers &= mode == Mode::Reread;
-            (next.is_strict, next.stored) = (true, 0);
-        }
-        next
-    }
-
-    /// Takes over what an earlier pass of the same attempt has learnt from other servers.
-    pub fn follow(&mut self, earlier: &mut Pass) {
-        if earlier.mode != Mode::Replay
-            && self.mode == Mode::Reread
-            && earlier.has_new_failure()
-            && !earlier.has_refused_fetch
-        {
-            earlier.replies.retain(|_, reply| reply.source == Source::UnsafeFetch);
-            self.fetched.append(&mut earlier.replies);
-            self.avoids_unsafe_fetches = true;
-        }
-        self.fetched.append(&mut earlier.fetched);
-        self.avoids_unsafe_fetches &= !earlier.has_denied_fetch;
-        self.follows_denial = earlier.follows_denial || earlier.has_denied_fetch;
-        self.addressed = std::mem::take(&mut earlier.addressed);
+    pub fn knows(&self, fact: Fact) -> bool {
+        self.facts.contains(&fact)
     }
 
     pub fn tape(&self) -> Replay {
@@ -268,41 +167,31 @@ impl Pass {
             _ => None,
         };
         let tape = self.entries.iter().filter_map(piece).collect();
-        Replay::default().tape(tape).replays_timers(matches!(self.mode, Mode::Replay | Mode::RepeatFailures))
+        Replay::default().tape(tape).replays_timers(matches!(self.mode, Mode::Replay | Mode::Repeat(Timers::Replayed)))
     }
 
     pub fn is_retry(&self) -> bool {
         !self.journalled.is_empty()
     }
 
-    /// Returns whether something other than the journal's replies explains why the pass has failed.
-    pub fn has_own_failure(&self) -> bool {
-        self.has_new_failure() || self.mode.replaces_journal()
-    }
-
     /// Returns whether a server has accepted a request that had failed before, and no other request has failed.
     pub fn has_recovered(&self) -> bool {
-        self.has_accepted_fetch && !self.has_new_failure && !self.mode.replaces_journal()
+        self.knows(Fact::AcceptedFetch) && !self.knows(Fact::NewFailure) && !self.mode.replaces_journal()
     }
 
+    /// Returns whether a request that was really sent has failed or has no reply, which may be why the code fails.
     pub fn has_new_failure(&self) -> bool {
-        self.has_new_failure || !self.unanswered.is_empty()
+        self.knows(Fact::NewFailure) || !self.unanswered.is_empty()
     }
 
-    /// Returns the first journalled write that a strict pass has yet to repeat.
+    /// Returns the first journalled write that the pass must repeat before it does anything new.
     pub fn missing(&self) -> Option<&Write> {
-        self.skipped().next().filter(|_| self.is_strict && !Mutant::SkipWrites.is_on())
+        self.skipped().next().filter(|_| self.order == Order::JournalFirst && !Mutant::SkipWrites.is_on())
     }
 
     /// Returns the journalled writes that matter, and that this pass has not repeated.
     pub fn skipped(&self) -> impl Iterator<Item = &Write> {
-        self.unrepeated().filter(|write| !self.optional.contains(write) && !self.is_marker(write))
-    }
-
-    /// Code that reads the key may take its own write as proof that the work is done, so that write is no marker.
-    pub fn is_marker(&self, write: &Write) -> bool {
-        let is_read = self.cache_reads.iter().any(|read| read.is_none() || *read == write.cache_key);
-        self.allows_markers && write.cache_key.is_some() && (!is_read || Mutant::SkipReadMarker.is_on())
+        self.unrepeated().filter(|write| !self.optional.contains(write))
     }
 
     fn unrepeated(&self) -> impl Iterator<Item = &Write> {
@@ -324,7 +213,7 @@ impl Pass {
 
     /// Returns whether this attempt has sent a fetch such as a `POST`.
     pub fn has_sent_unsafe_fetch(&self) -> bool {
-        self.has_accepted_fetch || self.fetched.values().any(|reply| reply.source == Source::UnsafeFetch)
+        self.knows(Fact::AcceptedFetch) || self.fetched.values().any(|reply| reply.source == Source::UnsafeFetch)
     }
 
     /// Returns the reply that the code must get instead of sending a request.
@@ -334,8 +223,9 @@ impl Pass {
         }
         if let Some(reply) = self.replies.get(&request).filter(|reply| self.mode == Mode::Replay || !reply.has_failed())
         {
-            self.has_replayed_failure |= reply.has_failed();
-            return Some(reply.clone());
+            let reply = reply.clone();
+            self.note(if reply.has_failed() { Fact::StoredFailure } else { Fact::StoredReply });
+            return Some(reply);
         }
         let fetched = self.fetched.get(&request).cloned()?;
         self.observe(fetched.clone());
@@ -389,19 +279,14 @@ impl Pass {
         self.due = self.entries.len();
     }
 
-    /// Returns whether a fetch that is about to be sent takes the place of one that its server has accepted.
-    pub fn repeats_accepted_fetch(&self, source: Source) -> bool {
-        source == Source::UnsafeFetch && self.had_accepted_fetch && self.unrepeated().next().is_some()
-    }
-
     /// Notes that a fetch is about to be sent, and returns whether it may be.
     pub fn begin_fetch(&mut self, request: RequestKey, source: Source) -> bool {
         if self.unrepeated().next().is_none() {
             self.unanswered.push(request);
             return true;
         }
-        self.may_have_timed_out = true;
-        source == Source::SafeFetch || !self.avoids_unsafe_fetches && self.admits_unsafe_fetch(Some(request))
+        self.note(Fact::MissingResponse);
+        source == Source::SafeFetch || !self.mode.avoids_unsafe_fetches() && self.admits_unsafe_fetch(Some(request))
     }
 
     /// Adds the reply to a request that this attempt has sent.
@@ -410,12 +295,13 @@ impl Pass {
         self.open_fetches.remove(&reply.request);
         for piece in &reply.pieces {
             let status = piece.as_ref().map_or(500, |piece| piece.response.status);
-            self.has_new_failure |= status >= 400;
-            self.has_refused_fetch |= (400..429).contains(&status) && status != 408;
-            self.has_denied_fetch |= [401, 403].contains(&status);
+            self.facts.extend((status >= 400).then_some(Fact::NewFailure));
+            self.facts.extend((status == 401).then_some(Fact::ExpiredToken));
         }
         let is_read = matches!(reply.source, Source::Read | Source::SafeFetch);
-        self.has_new_read |= is_read && self.unrepeated().next().is_none();
+        if is_read && self.unrepeated().next().is_none() {
+            self.note(Fact::NewRead);
+        }
         if reply.is_fetch() && self.observed_bytes <= OBSERVED_BYTES_MAX {
             self.fetched.insert(reply.request, reply.clone());
         }
@@ -434,7 +320,7 @@ impl Pass {
 
     /// Makes the journal incomplete, because the body of a stored reply is missing.
     pub fn lose_reply(&mut self) {
-        (self.is_strict, self.allows_markers) = (true, false);
+        self.require_journal_first();
         self.add(Entry::Incomplete);
     }
 

@@ -3,12 +3,13 @@
 //! A payment may be the code's answer to what it has seen, such as a refund after a failed delivery. The requests before
 //! it are therefore never made again, and no new effect may precede it.
 
-use super::{Pass, Rejection};
-use crate::built_in::CHARGES;
+use super::{Fact, Pass, Rejection};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::journal::mutants::Mutant;
 use crate::journal::target;
 use std::collections::{BTreeMap, BTreeSet};
+use wire::Endpoint;
+use wire::endpoint::property::Property;
 
 /// The payments of a journal, and what has led to them.
 #[derive(Default)]
@@ -21,7 +22,7 @@ pub struct Paid {
     /// The fetches for which the code had stopped waiting.
     given_up: BTreeSet<RequestKey>,
     pub(super) follows_failure: bool,
-    /// The last payment that [may be a refund](may_be_refund).
+    /// The last payment that [may be a refund](Pass::may_be_refund).
     pub(super) refund: Option<Write>,
 }
 
@@ -34,10 +35,20 @@ pub enum Progress {
 }
 
 impl Pass {
+    fn endpoint_of(&self, write: &Write) -> Option<Endpoint> {
+        let (service, endpoint) = write.endpoint.rsplit_once('.')?;
+        self.setup.gateway.as_ref()?.endpoint(service, endpoint)
+    }
+
     pub(super) fn may_pay(&self, write: &Write) -> bool {
-        let names = self.setup.gateway.as_ref().zip(write.endpoint.rsplit_once('.'));
-        let endpoint = names.and_then(|(gateway, (service, endpoint))| gateway.endpoint(service, endpoint));
-        endpoint.is_some_and(|endpoint| target::may_pay(&endpoint))
+        self.endpoint_of(write).is_some_and(|endpoint| target::may_pay(&endpoint))
+    }
+
+    /// Returns whether a payment may give money back. What precedes it says nothing, because code can give up for reasons
+    /// that no journal shows, such as an exception, the body of a reply or the number of the attempt.
+    fn may_be_refund(&self, write: &Write) -> bool {
+        let only_charges = self.endpoint_of(write).is_some_and(|endpoint| endpoint.has(Property::OnlyCharges));
+        !only_charges && !Mutant::IgnoreRefunds.is_on()
     }
 
     /// Returns what the next pass over these entries is bound to.
@@ -59,7 +70,7 @@ impl Pass {
             if !is_refused && !replies.get(&(request, *occurrence)).is_some_and(|reply| shows_no_effect(reply)) {
                 paid.payments.push(write.clone());
                 last = at;
-                if may_be_refund(write) {
+                if self.may_be_refund(write) {
                     paid.refund = Some(write.clone());
                     last_refund = at;
                 }
@@ -83,31 +94,21 @@ impl Pass {
         paid
     }
 
-    /// Keeps the replies that another caller has got from this pass.
-    pub fn hide_replies(&mut self) {
-        self.paid.replies.clear();
-    }
-
     /// Returns the reply to a request that a payment has followed, if every pass must get it.
     pub(super) fn binding_reply(&mut self, request: RequestKey) -> Option<Observed> {
-        let reply = self.paid.replies.get(&request).filter(|_| !self.may_renew_token())?.clone();
-        self.has_replayed_final_failure |= reply.has_failed();
+        let reply = self.paid.replies.get(&request)?.clone();
+        self.facts.extend(reply.has_failed().then_some(Fact::FinalFailure));
         if self.mode.replaces_journal() {
             self.add(Entry::Reply(reply.clone()));
         }
         Some(reply)
     }
 
-    /// A 401 or 403 after the last payment may mean that a token from before it has expired.
-    fn may_renew_token(&self) -> bool {
-        self.follows_denial && self.mode.replaces_journal() && !self.paid.follows_failure && self.paid.refund.is_none()
-    }
-
     /// Returns whether a fetch must stay without a response, so that it times out as it did before a payment.
     pub fn replays_timeout(&mut self, request: RequestKey) -> bool {
         let is_given_up = self.paid.given_up.contains(&request) && !Mutant::RepeatTimeout.is_on();
         if is_given_up {
-            self.has_replayed_final_failure = true;
+            self.note(Fact::FinalFailure);
             self.open_fetches.insert(request, Progress::GivenUp);
         }
         is_given_up
@@ -116,7 +117,7 @@ impl Pass {
     /// Returns whether a fetch such as a `POST` may be sent. One with a streamed body has no `request`.
     pub fn admits_unsafe_fetch(&mut self, request: Option<RequestKey>) -> bool {
         let was_in_progress = request.is_some_and(|request| self.paid.in_progress.contains(&request));
-        was_in_progress || self.may_renew_token() || self.admits_new_effect()
+        was_in_progress || self.admits_new_effect()
     }
 
     /// Returns whether the pass has repeated every payment. If not, the caller must stop it.
@@ -129,14 +130,14 @@ impl Pass {
 
     /// Returns the payment before which the code has left its earlier path, unless a new failure explains that.
     pub fn bypassed_payment(&self) -> Option<&Write> {
-        self.bypassed.as_ref().filter(|_| !self.has_new_failure && !self.mode.replaces_journal())
+        self.bypassed.as_ref().filter(|_| !self.knows(Fact::NewFailure) && !self.mode.replaces_journal())
     }
 
     /// Returns whether only a failure that a payment has followed explains why the pass has failed.
     pub fn has_final_failure(&self) -> bool {
         // A new read may explain it too, but waiting for another reply is not worth a `POST` at every attempt.
-        let may_wait = self.has_new_read && !self.has_sent_unsafe_fetch();
-        self.has_replayed_final_failure && !self.has_replayed_failure && !self.has_new_failure() && !may_wait
+        let may_wait = self.knows(Fact::NewRead) && !self.has_sent_unsafe_fetch();
+        self.knows(Fact::FinalFailure) && !self.knows(Fact::StoredFailure) && !self.has_new_failure() && !may_wait
     }
 
     /// Adds a write to the entries. A payment is preceded by the fetches whose replies the journal does not have.
@@ -156,7 +157,7 @@ impl Pass {
     /// Notes that the code has thrown. If no request has failed, a fetch that has had no response since before a payment
     /// has lost a race against a timer.
     pub fn give_up_fetches(&mut self) {
-        if self.has_new_failure {
+        if self.knows(Fact::NewFailure) {
             return;
         }
         for entry in &mut self.entries {
@@ -168,13 +169,6 @@ impl Pass {
             }
         }
     }
-}
-
-/// Returns whether a payment may give money back. What precedes it says nothing, because code can give up for reasons
-/// that no journal shows, such as an exception, the body of a reply or the number of the attempt.
-fn may_be_refund(write: &Write) -> bool {
-    let endpoint = write.endpoint.strip_prefix("host.").unwrap_or(&write.endpoint);
-    !CHARGES.iter().any(|name| name.eq_ignore_ascii_case(endpoint)) && !Mutant::IgnoreRefunds.is_on()
 }
 
 fn latest_replies(entries: &[Entry]) -> BTreeMap<RequestKey, &Observed> {

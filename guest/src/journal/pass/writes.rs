@@ -1,6 +1,6 @@
 //! Decides whether a write repeats a journalled one, is new, or must be refused.
 
-use super::{Begun, Conflict, Mode, Pass};
+use super::{Begun, Conflict, Fact, Mode, Pass};
 use crate::journal::entry::{Entry, Write};
 use crate::journal::mutants::Mutant;
 
@@ -28,16 +28,15 @@ impl Pass {
             if self.has_branch() || self.is_taken(&write) && self.may_branch(&write) {
                 self.branch(&mut write);
             }
-            let is_skipped = |old: &&Write| self.is_marker(old) && !self.optional.contains(old);
-            let markers: Vec<Write> = self.unrepeated().filter(is_skipped).cloned().collect();
-            self.optional.extend(markers);
             self.push_write(&write);
             // Even a write that follows from the request alone can differ in a retry, after a deploy.
             if !Mutant::WriteBeforeAppend.is_on() {
                 self.due = self.entries.len();
             }
         }
-        self.begun.extend(self.has_history.then(|| write.clone()));
+        assert!(is_repeated || self.missing().is_none(), "no new write overtakes one that must be repeated first");
+        assert!(is_repeated || self.entries.last().and_then(Entry::write) == Some(&write), "a new write has an entry");
+        self.begun.extend(self.knows(Fact::EarlierWrites).then(|| write.clone()));
         self.refusals_seen.push(self.refused.len());
         Ok(Begun { write, is_repeated, refusals_seen: self.refused.len() })
     }
@@ -48,7 +47,6 @@ impl Pass {
         let is_taken = |(old, is_repeated): &(Write, bool)| {
             old.has_endpoint_and_key_of(write)
                 && if write.key.is_empty() { old.number == write.number } else { !is_repeated }
-                && (!self.is_marker(old) || old.cache_key == write.cache_key)
         };
         self.journalled.iter().any(is_taken) || self.changes_kept_write(write)
     }
@@ -60,8 +58,9 @@ impl Pass {
             return Err(Conflict::Changed);
         }
         // A replay that has left its recording may have drawn a new random key for a write that it has made before.
-        let has_left_tape =
-            self.mode == Mode::Replay && self.had_tape && self.entries[self.stored..].iter().any(Entry::is_tape);
+        let has_left_tape = self.mode == Mode::Replay
+            && self.knows(Fact::EarlierTape)
+            && self.entries[self.stored..].iter().any(Entry::is_tape);
         if has_left_tape && self.skipped().any(|old| old.key != write.key && old.endpoint == write.endpoint) {
             return Err(Conflict::TooEarly);
         }

@@ -5,6 +5,7 @@ pub mod database;
 mod examples;
 pub mod handlers;
 pub mod index;
+pub mod inspector;
 pub mod live;
 pub mod query;
 pub mod record;
@@ -107,6 +108,7 @@ pub fn service() -> Service {
         .category("storage")
         .display_name("DB")
         .hints(HINTS)
+        .inspected_by(&inspector::RecordInspector)
         .table(&directory::NAMES)
         .row(&directory::LABELLED)
         .row(&table::losses::NAME)

@@ -33,7 +33,7 @@ async fn wait_for_count(http: &Http, key: &str, counts: &[&str]) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_retry_sees_what_the_earlier_attempt_saw_unless_that_keeps_it_from_succeeding() -> Result<()> {
+async fn a_retry_sees_what_the_earlier_attempt_saw_and_repeats_only_its_failed_requests() -> Result<()> {
     let ((node, http), (partner_node, partner)) = tokio::try_join!(start(), start())?;
     let url = format!("http://{}/fn/code", partner_node.http());
     set(&http, "padding", &"x".repeat(60_000)).await?;
@@ -42,14 +42,13 @@ async fn a_retry_sees_what_the_earlier_attempt_saw_unless_that_keeps_it_from_suc
             .await?
             .json()
     };
-    let routes = ["observations", "polls", "marks", "branches", "charges", "reports", "fallback", "large"];
-    for route in routes.iter().chain(&["changes"]) {
+    let routes = ["observations", "branches", "charges", "reports", "fallback", "large"];
+    let polling = [("polls", "1"), ("marks", ""), ("changes", "1")];
+    for route in routes.into_iter().chain(polling.map(|(route, _)| route)) {
         assert_eq!(call(route).await?["reason"], "function_failed", "{route}");
     }
-    // A retry that fails again says so if it could not repeat its writes on new replies either.
     for route in routes {
-        let reason = call(route).await?["reason"].take();
-        assert!(reason == "function_failed" || reason == "unsafe_retry", "{route}: {reason}");
+        assert_eq!(call(route).await?["reason"], "function_failed", "{route}");
     }
     tokio::try_join!(set(&http, "gate", "open"), set(&partner, "gate", "open"))?;
     for route in routes {
@@ -58,12 +57,12 @@ async fn a_retry_sees_what_the_earlier_attempt_saw_unless_that_keeps_it_from_suc
         assert_eq!(count(&http, route).await?, "1", "{route}");
     }
     assert_eq!(count(&partner, "charge").await?, "1");
-    let changed = call("changes").await?;
-    assert!(
-        changed["outcome"] == "unknown" && changed["detail"].to_string().contains("cache.Increment #1"),
-        "{changed}"
-    );
-    assert_eq!(count(&http, "changes").await?, "1");
+    // Code that has failed on a stored reply fails alike, and is told to run afresh.
+    for (route, writes) in polling {
+        let reply = call(route).await?;
+        assert!(reply["detail"].as_str().is_some_and(|detail| detail.ends_with("retry: \"afresh\"")), "{reply}");
+        assert_eq!(count(&http, route).await?, writes, "{route}");
+    }
     node.check_no_panic()
 }
 
@@ -93,8 +92,8 @@ async fn a_step_whose_repeated_post_succeeds_but_cannot_be_recorded_ends_as_unkn
 }
 
 #[tokio::test]
-async fn a_step_whose_repeated_post_gets_another_answer_does_not_claim_to_have_failed() -> Result<()> {
-    let (node, (office_node, _)) = tokio::try_join!(node(), start())?;
+async fn a_step_that_fails_on_the_response_to_a_post_does_not_send_it_again() -> Result<()> {
+    let (node, (office_node, office)) = tokio::try_join!(node(), start())?;
     let (http, url) = (node.caller(), format!("http://{}/fn/code/ticket", office_node.http()));
     let source = "export const order = workflow((flow, { url }) => flow.step('draw', async () => {
         const value = await (await fetch(url, { method: 'POST' })).text();
@@ -107,7 +106,8 @@ async fn a_step_whose_repeated_post_gets_another_answer_does_not_claim_to_have_f
         let mut status = http.call("/v1/workflow/Status", &json!({"name": "order", "id": "a"})).await?.done()?;
         Ok((status["status"] != "running").then(|| status["result"].take()))
     });
-    assert_eq!((result.await?, count(&http, "tickets").await?), (json!("unknown"), json!("1")));
+    assert_eq!((result.await?, count(&http, "tickets").await?), (json!("failed"), json!("1")));
+    assert_eq!(count(&office, "ticket").await?, "1");
     node.check_no_panic()
 }
 
@@ -151,7 +151,7 @@ async fn a_streamed_response_is_stored_or_if_too_long_is_made_again_while_its_ca
         assert!(voucher.len() == bytes && visit("ann").await?.text() == voucher, "{}", voucher.trim());
         assert_eq!(visit("bob").await?.json()?["outcome"], "ran");
         http.call("/v1/cache/Delete", &json!({"key": "gate"})).await?.done()?;
-        assert_eq!(visit("ann").await?.code, if bytes == stored { 200 } else { 401 });
+        assert_eq!(visit("ann").await?.code, if bytes == stored { 200 } else { 422 });
     }
     node.check_no_panic()
 }

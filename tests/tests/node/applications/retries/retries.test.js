@@ -67,11 +67,10 @@ export async function aRefundAfterAnyResponseDoesNotRunAfresh(t) {
   t.equal([await call(), await call(), accepted, await balance(t)], ["unsafe_retry", "unsafe_retry", ["/"], 0]);
 }
 
-export async function aRepeatedPostIsLogged(t) {
+export async function anAcceptedPostIsNotRepeated(t) {
   const accepted = await prepare(t, 2, () => new Response(null, { status: 404 }));
   for (const expected of ["function_failed", "function_failed", "ok"]) t.equal(await attempt(t, "resumed", { task: "charge" }), expected);
-  t.equal(accepted, ["/charge", "/charge", "/"]);
-  t.ok(JSON.stringify(await t.owner.function.logs({ name: "resumed", logs_type: "runtime" })).includes("has sent a request again"));
+  t.equal(accepted, ["/charge", "/"]);
 }
 
 export async function aTriggerRunsAfresh(t) {
