@@ -9,8 +9,11 @@ use bytes::Bytes;
 use sdk::runtime::{Due, Timer, waits_for_account};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use wire::Endpoint;
+use std::time::Duration;
+use wire::{Endpoint, Error, Reason};
 
+/// One of the reasons of [`sdk::is_account_blocked`].
+const SUSPENDED: Reason = Reason::forbidden("account_suspended");
 /// How often a shard asks whether a hold has changed.
 const REVIEW_NS: i64 = 500_000_000;
 /// How often it asks while a hold is [`Hold::Undecided`].
@@ -55,6 +58,20 @@ impl Holds {
 
     pub(crate) fn of(&self, account: &str, service: &str) -> Hold {
         self.0.as_ref().map_or(Hold::Nothing, |lookup| lookup(account, service))
+    }
+
+    /// Refuses work for another service's job if a job of `service` itself would not be launched. The job that gets this
+    /// error is then held as one of [`Hold::RefusedJobs`].
+    pub(crate) async fn admit(&self, account: &str, service: &str) -> Result<(), Error> {
+        loop {
+            match self.of(account, service) {
+                Hold::Nothing | Hold::RefusedJobs => return Ok(()),
+                Hold::AllButFreeing | Hold::All => {
+                    return Err(SUSPENDED.refuse("the account is suspended or full, so its code waits"));
+                }
+                Hold::Undecided => tokio::time::sleep(Duration::from_nanos(REVIEW_UNDECIDED_NS.unsigned_abs())).await,
+            }
+        }
     }
 }
 

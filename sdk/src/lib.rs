@@ -30,6 +30,8 @@ pub mod provider;
 pub mod public;
 mod read;
 mod reconcile;
+#[doc(hidden)]
+pub mod records;
 mod resources;
 #[doc(hidden)]
 pub mod restore;

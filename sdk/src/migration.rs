@@ -42,6 +42,14 @@ pub struct Step {
     pub run: fn(&mut Tx, &mut Visit) -> Result<()>,
 }
 
+impl Step {
+    /// Makes the step's next commit on the entity of `tx`.
+    pub fn apply(&self, tx: &mut Tx, visit: &mut Visit) -> Result<()> {
+        tx.admit_table(self.table);
+        (self.run)(tx, visit)
+    }
+}
+
 /// One commit of a step on one entity. Its changes must fit into one command's 4 MiB.
 #[derive(Debug, Default)]
 pub struct Visit {

@@ -52,6 +52,7 @@ pub struct Service {
     pub(crate) probes: Vec<crate::survey::Probe>,
     pub(crate) retain_hooks: Vec<crate::retain::Hook>,
     pub(crate) migration: Option<&'static crate::migration::Migration>,
+    pub(crate) inspector: Option<&'static dyn crate::records::Inspector>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -94,6 +95,7 @@ impl Service {
             probes: vec![],
             retain_hooks: vec![],
             migration: None,
+            inspector: None,
         }
     }
 

@@ -131,6 +131,13 @@ impl<'a> Tx<'a> {
         Tx { format, ..self }
     }
 
+    /// Lets this command use a table that its service no longer declares.
+    pub(crate) fn admit_table(&mut self, name: &'static str) {
+        if self.scope.tables.iter().all(|declared| declared.name != name) {
+            self.scope.tables = self.scope.tables.iter().copied().chain([Declared { name, indexed: None }]).collect();
+        }
+    }
+
     #[doc(hidden)]
     pub fn into_effects(self) -> Effects {
         Effects { delta: self.delta, outgoing: self.outgoing, launches: self.launches, reply_until: self.reply_until }

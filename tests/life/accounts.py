@@ -29,7 +29,7 @@ def run(shop: Shop, cluster: Cluster, args: list[Any], probe: Callable[[], None]
 
 
 def migration_secrets(shop: Shop) -> set[str]:
-    return set(shop.account.items("secret.List", "keys", prefix="commons-project/migrations/"))
+    return set(shop.account.items("secret.ListNotes", "keys", prefix="commons-project/migrations/"))
 
 
 def back_up(shop: Shop, _: str = "") -> None:
@@ -131,7 +131,7 @@ def push_after_restore(shop: Shop) -> None:
         if not named:
             break
         for key in named:
-            shop.account.call("secret.Delete", key=key)
+            shop.account.call("secret.DeleteNote", key=key)
         result = pushes.try_push(shop, shop.backup.oracle.live, release, "--rerun")
     require(result.code == 0, "a push after a restore failed", result.output)
     oracle.head = release

@@ -123,4 +123,5 @@ def definitions(account: Account) -> dict[str, Any]:
         "package": account.call("package.Read", name="my-points")["interface"],
         "api": account.call("package.Read", name="shop-api")["interface"],
         "secrets": account.items("secret.List", "keys"),
+        "notes": account.items("secret.ListNotes", "keys"),
     }

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use wire::Outcome;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 
@@ -33,7 +34,12 @@ pub const STREAM_GRACE: Duration = Duration::from_secs(1);
 /// The time limit of a stream.
 pub const NO_DEADLINE: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// The longest that one call from a handler may take, however far away the handler's own deadline is.
-pub const CALL_TIME_MAX: Duration = Duration::from_secs(30);
+const CALL_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// Returns how long a handler's call of `endpoint` may take, if the handler's own deadline allows it.
+pub fn call_time(endpoint: &Endpoint) -> Duration {
+    if endpoint.has(Property::PartOfJob) { NO_DEADLINE } else { CALL_TIME_MAX }
+}
 
 type RunHandler = Arc<dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>, Error>> + Send + Sync>;
 type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
@@ -65,6 +71,11 @@ impl Handlers {
             Run::Local(run) => {
                 let attempt = || catch_panic(&call, || run(&self.context, &call.body));
                 wait_for_time(call.deadline, attempt).await.map(|reply| Answer::Reply(reply.into()))
+            }
+            Run::Handler(run) if endpoint.has(Property::PartOfJob) => {
+                router.parts.local.holds.admit(&call.account, endpoint.service).await?;
+                let _running = self.begin_invocation(&call);
+                self.run_handler(router, call, run, turns).await.map(Answer::Reply)
             }
             Run::Handler(run) if is_invocation(endpoint) => {
                 let (owner, run, running) = (router.clone(), run.clone(), self.begin_invocation(&call));
@@ -269,7 +280,8 @@ impl Caller for HandlerCaller {
     }
 
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes, Error>> {
-        let call = self.new_call(endpoint, body, self.next_request_id(), CALL_TIME_MAX);
+        let time = call_time(&endpoint);
+        let call = self.new_call(endpoint, body, self.next_request_id(), time);
         // The call may write rows that the local replicas do not have yet, so later live reads must be linearizable.
         self.trusted.clear();
         let (router, trusted, turns) = (self.router.clone(), self.trusted.clone(), self.turns.clone());

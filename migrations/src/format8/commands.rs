@@ -16,6 +16,10 @@ pub(super) const MERGED: &[MergedCommand] = &[
     merged("account", "LogV2", "Log"),
     merged("account", "Update", "Update"),
     merged("account", "UpdateV2", "Update"),
+    // The steps cancel the timers of these three. An import must know a command for them until then.
+    merged("actor", "Protect", "~BeginExtending"),
+    merged("event", "BeginProtecting", "~BeginExtending"),
+    merged("event", "Posted", "EndDelivery"),
     merged("cache", "Delete", "Delete"),
     merged("cache", "DeleteV2", "Delete"),
     merged("cache", "Increment", "Increment"),
@@ -28,10 +32,13 @@ pub(super) const MERGED: &[MergedCommand] = &[
     merged("event", "PublishV2", "Publish"),
     merged("event", "PublishBatch", "PublishBatch"),
     merged("event", "PublishBatchV2", "PublishBatch"),
-    merged("function", "Advance", "Advance"),
+    // A function asked its topic for a `Wake` with this message. It names no group, so it now does nothing.
+    merged("event", "Watch", "Dispatch"),
+    merged("function", "Wake", "Renew"),
     // Format 5 hashed this command with another key, which would refuse the retry of a function's call. The request has
     // only the entity, so its hash tells nothing.
     merged("function", "~Start", "~Start"),
     merged("search", "CreateIndex", "CreateIndex"),
     merged("search", "CreateIndexV2", "CreateIndex"),
+    merged("workflow", "Wake", "Renew"),
 ];

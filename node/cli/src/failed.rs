@@ -41,7 +41,10 @@ impl Kind {
     fn describe(self) -> (&'static str, &'static str) {
         match self {
             Kind::Run => ("failed runs", "commons workflow retry NAME ID"),
-            Kind::Event => ("dead letters of groups", "commons call event ReplayDeadLetters"),
+            Kind::Event => (
+                "dead letters of groups",
+                "commons call event ReplayDeadLetters --topic TOPIC --group GROUP --all true",
+            ),
             Kind::Actor => ("dead letters of actors", "commons actor dead-letters CLASS KEY --replay ID"),
             Kind::Parked => ("parked messages", "commons parked retry ID"),
         }
@@ -67,8 +70,8 @@ pub async fn run(target: &ConnectArgs, asked: Failed, format: Format) -> Result<
     // One more item shows whether the list is complete.
     let lister =
         Lister { client: target.inside(asked.installation).connect().await?, most: asked.limit.saturating_add(1) };
-    let (mut all, mut remarks) = (vec![], vec![]);
-    for kind in kinds {
+    let (mut all, mut remarks, mut refusals) = (vec![], vec![], vec![]);
+    for &kind in &kinds {
         let (name, remedy) = kind.describe();
         match lister.list(kind).await {
             Ok(found) => {
@@ -81,10 +84,15 @@ pub async fn run(target: &ConnectArgs, asked: Failed, format: Format) -> Result<
                 all.extend(found.into_iter().take(asked.limit));
             }
             Err(Error::Answered(error)) if error.code == 403 && asked.kind.is_none() => {
-                remarks.push(format!("{name} are not listed: {}", error.detail));
+                // Only an operator can deal with parked messages.
+                remarks.extend((kind != Kind::Parked).then(|| format!("{name} are not listed: {}", error.detail)));
+                refusals.push(error);
             }
             Err(error) => return Err(error.into()),
         }
+    }
+    if refusals.len() == kinds.len() {
+        return Err(Error::Answered(refusals.remove(0)).into());
     }
     output::show(format, &json!({ "failed": all }), |shown| match all.is_empty() {
         true => "no failed work was found".into(),
@@ -121,7 +129,7 @@ impl Lister {
         for topic in self.read("event", "Topics", json!({"include_empty": true}), "topics", usize::MAX).await? {
             let request = json!({"topic": topic["name"]});
             for letter in self.read("event", "DeadLetters", request, "dead_letters", self.room(&found)).await? {
-                let of = format!("{} {}", text(&letter, "topic"), text(&letter, "group"));
+                let of = format!("group {} of {}", text(&letter, "group"), text(&letter, "topic"));
                 found.push(Item::new(Kind::Event, of, &letter, "failed_at", &letter["detail"]));
             }
         }

@@ -69,7 +69,7 @@ async function* runs(signal) {
 async function* events(signal) {
   for await (const { name: topic } of read("event/Topics", { include_empty: true }, "topics", signal)) {
     for await (const { group, id, failed_at: time, detail } of read("event/DeadLetters", { topic }, "dead_letters", signal)) {
-      yield { of: `${topic} ${group}`, path: ["topics", topic], id, time, error: detail };
+      yield { of: `group ${group} of ${topic}`, path: ["topics", topic], id, time, error: detail };
     }
   }
 }

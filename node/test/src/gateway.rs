@@ -157,6 +157,10 @@ impl Gateway for World {
         self.program.catalogue.endpoint(service, endpoint)
     }
 
+    fn inspector(&self, service: &str) -> Option<&'static dyn sdk::records::Inspector> {
+        self.program.catalogue.inspector(service)
+    }
+
     fn check_grant(&self, account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String>> {
         let installed = self.installation(&account).and_then(|found| found.ok_or_else(Route::removed));
         Box::pin(async move { installed.and_then(|installed| installed.need(&grant).map(|()| installed.name.clone())) })

@@ -6,7 +6,7 @@ use super::shards::{Address, GROUPS, KEY, PUBLIC_URL};
 use super::world::World;
 use actors::call::{Answer, Call, Dispatch, Pending, account_for};
 use actors::call_id::{self, CallId};
-use actors::router::rules::{self, CALL_TIME_MAX, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
+use actors::router::rules::{self, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
 use actors::shard::{Command, ReplyTo, RunCommand};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -235,7 +235,7 @@ impl Caller for Handler {
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
         let inner = CallId::inner(&self.call.request_id, self.calls.fetch_add(1, Ordering::Relaxed));
         let (world, request_id) = (self.world.clone(), inner.map_or(RequestId::None, RequestId::from));
-        let deadline = self.call.deadline.min(world.instant() + CALL_TIME_MAX);
+        let deadline = self.call.deadline.min(world.instant() + rules::call_time(&endpoint));
         let account = account_for(&self.call.account, &endpoint);
         let call = Call { account, endpoint, request_id, deadline, body, ..self.call.clone() };
         Box::pin(async move {

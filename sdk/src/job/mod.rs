@@ -13,7 +13,7 @@ mod once;
 mod row;
 mod work;
 
-use crate::runtime::JobFn;
+use crate::runtime::{JobFn, Order};
 use crate::{Backoff, Cx, Read, Request, Result, Tx};
 pub(crate) use events::add;
 pub use events::waits_for_account;
@@ -90,6 +90,14 @@ impl<'a> Tx<'a> {
     pub fn cancel_job(&mut self, name: &str) -> Result<()> {
         row::delete(self, name);
         self.cancel_timer(&events::timer(name))
+    }
+
+    /// Returns the names of the entity's jobs. This is for migrations.
+    #[doc(hidden)]
+    pub fn job_names(&self) -> Result<Vec<String>> {
+        let table = crate::section::prefix(self, JOBS);
+        let rows = self.raw_scan(table.as_bytes(), &table.end(), Order::Ascending, usize::MAX)?;
+        Ok(rows.iter().map(|(key, _)| String::from_utf8_lossy(&key[table.as_bytes().len()..]).into()).collect())
     }
 
     /// Ends the wait of a job that has called [`Job::postpone`], or whose running attempt is about to call it.

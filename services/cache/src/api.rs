@@ -9,7 +9,8 @@ pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERS
 
 endpoints! { cache [BuiltIn, InPackages]:
     [Grantable] Query Get(GetRequest) -> GetResponse, key key;
-    [Grantable, Overwrites] Command Set(SetRequest) -> SetResponse, key key;
+    [Grantable, Overwrites, UpsertsUnless(&["if_version", "ifVersion", "if_absent", "ifAbsent"])]
+    Command Set(SetRequest) -> SetResponse, key key;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key key;
     [Grantable] Command Increment(IncrementRequest) -> IncrementResponse, key key;
     [Grantable] Command Decrement(DecrementRequest) -> DecrementResponse, key key;

@@ -23,4 +23,5 @@ pub use service::service;
 #[doc(hidden)]
 pub mod internals {
     pub use crate::service::rows::*;
+    pub use crate::service::subscription;
 }

@@ -67,6 +67,12 @@ pub enum Property {
     /// The same, and the audit log records each such call.
     AuditedRestoreStep,
 
+    // What a retry of users' code may assume of a write.
+    /// The payment only takes money, so it cannot be a refund.
+    OnlyCharges,
+    /// Unless one of the fields is set, the command replaces its entity's value, so that repeating it changes nothing.
+    UpsertsUnless(&'static [&'static str]),
+
     // How a request is read.
     /// Without a value in the field, the call acts on everything or on a default. A caller who means that leaves the
     /// field out, so null and empty text are refused.
@@ -107,6 +113,9 @@ pub enum Property {
     ManagesPackages,
     /// The service's jobs may wait for minutes, so a node limits them apart from all other jobs.
     LongJobs,
+    /// The handler does the work of a job that calls it. It has that job's time and ends with it, and it is refused
+    /// while the timers of its own service wait.
+    PartOfJob,
     /// The service's timers start work, so they wait while an installation is removed.
     StartsWork,
     /// The result of a call is kept for as long as its kind of caller may retry it.

@@ -260,7 +260,7 @@ fn visit(tx: &mut Tx, run: &Run, nth: u32, step: &Step) -> Result<Commit, Error>
     let place = Place { run, step: nth, account: &account, entity: &entity };
     let (false, Mark::At(cursor)) = (rows::has_ended(tx, run)?, place.mark(tx)?) else { return Ok(Commit::default()) };
     let mut visit = Visit { cursor: cursor.clone(), ..Visit::of(run.from) };
-    (step.run)(tx, &mut visit)?;
+    step.apply(tx, &mut visit)?;
     let has_more = visit.next.is_some();
     place.report(tx, &cursor, &visit.findings)?;
     place.set_mark(tx, &visit.next.map_or(Mark::Done, Mark::At))?;

@@ -2805,6 +2805,30 @@ example!(secret_list_1, "secret", "List", r#"{}"#, |client| {
     let reply = client.call(secret::ListRequest::default()).await?;
 });
 
+example!(secret_getnote_1, "secret", "GetNote", r#"{"key":"commons-project/example"}"#, |client| {
+    let reply = client.call(secret::GetNoteRequest {
+        key: "commons-project/example".into(),
+    }).await?;
+});
+
+example!(secret_setnote_1, "secret", "SetNote", r#"{"key":"commons-project/example","value":"example"}"#, |client| {
+    let reply = client.call(secret::SetNoteRequest {
+        key: "commons-project/example".into(),
+        value: "example".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(secret_deletenote_1, "secret", "DeleteNote", r#"{"key":"commons-project/example"}"#, |client| {
+    let reply = client.call(secret::DeleteNoteRequest {
+        key: "commons-project/example".into(),
+    }).await?;
+});
+
+example!(secret_listnotes_1, "secret", "ListNotes", r#"{}"#, |client| {
+    let reply = client.call(secret::ListNotesRequest::default()).await?;
+});
+
 example!(sentiment_analyze_1, "sentiment", "Analyze", r#"{"text":"this is amazing"}"#, |client| {
     let reply = client.call(sentiment::AnalyzeRequest {
         text: "this is amazing".into(),

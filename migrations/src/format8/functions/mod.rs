@@ -7,10 +7,8 @@
 mod tests;
 
 use guest::deployments::open_settings;
-use guest::triggers::EVENTS;
 use sdk::migration::{Step, Visit};
 use sdk::{Read, Result, Tx};
-use service_function::WakeRequest;
 use service_function::internals::{FUNCTION, Record, VERSIONS};
 
 pub(super) const STEPS: &[Step] = &[
@@ -39,21 +37,16 @@ fn migrate_function(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
             .closed(format!("{subject} has a topic or a schedule, so it loses its public URL. To reopen it, {remedy}"));
     }
     let function = &record.shown;
-    let has_events = function.version > 0 && !function.topic.is_empty();
     if is_of_2026(function.reserved) {
         visit.changed(format!("{subject} {STRICTER_RULES}."));
         // The events of a declared trigger have had these rules in every edition.
-        if has_events && !service_event::changes::is_topic(&function.topic) {
+        if function.reads_topic() && !service_event::changes::is_topic(&function.topic) {
             visit.changed(format!(
                 "{subject} retries a failed event of the topic {} for a day by default, and gets later events \
                  meanwhile. Events without a key lose their order, so give a key to those that need one.",
                 function.topic
             ));
         }
-    }
-    // Before format 7 a function kept its own position in its topic. `Wake` hands that to a consumer group.
-    if has_events && function.consumer_group.is_empty() && tx.timer(EVENTS)?.is_none() {
-        tx.set_timer(EVENTS, tx.now(), WakeRequest::default().name(tx.key().into()))?;
     }
     Ok(())
 }

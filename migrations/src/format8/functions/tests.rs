@@ -15,7 +15,6 @@ struct Migrate {
     edition: i32,
     /// Whether its triggers belong to a version that is being compiled.
     is_pending: bool,
-    has_no_group: bool,
 }
 
 impl Request for Migrate {
@@ -33,9 +32,6 @@ impl Request for Migrate {
 fn migrate(tx: &mut Tx, req: Migrate) -> Result<Vec<Finding>> {
     let mut record = tx.get_or_default(&FUNCTION)?;
     record.shown.reserved = req.edition;
-    if req.has_no_group {
-        record.shown.consumer_group.clear();
-    }
     if req.is_pending {
         record.pending = Some(service_function::Triggers::default().schedule("@every 1h".into()));
     }
@@ -109,14 +105,4 @@ fn a_version_that_is_being_compiled_gets_no_url_with_its_trigger() {
     sandbox.call(service_function::FinishRequest::default().name(NAME.into()).version(2)).unwrap();
     let function = described(&sandbox);
     assert!(function.private && function.schedule == "@every 1h", "{function:?}");
-}
-
-#[test]
-fn a_trigger_without_a_group_joins_one_once_timers_run() {
-    let sandbox = deployed(DeployRequest::default().topic("orders".into()));
-    let sent = sandbox.sent().len();
-    sandbox.call(Migrate { has_no_group: true, ..Migrate::default() }).unwrap();
-    sandbox.advance(std::time::Duration::ZERO);
-    assert_eq!(described(&sandbox).consumer_group, "function:pay");
-    assert_eq!(sandbox.sent()[sent].request["is_conversion"], true);
 }

@@ -7,7 +7,6 @@
 mod tests;
 
 use super::functions::{STRICTER_RULES, is_of_2026};
-use guest::triggers::EVENTS;
 use sdk::migration::{Step, Visit};
 use sdk::{Endpoint, Read, Result, Tx};
 use serde::Deserialize;
@@ -17,14 +16,11 @@ use service_actor::internals::rows::{ROWS, STATE};
 use service_actor::internals::workflow_engine::journal::{Review, STEPS_MAX};
 use service_actor::internals::workflow_engine::review;
 use service_actor::runs::{BeginAdoptionRequest, ReviewRunsRequest, workflow_name};
-use service_workflow::WakeRequest;
-use service_workflow::internals::triggers::TRIGGERS;
 use std::collections::BTreeMap;
 
 pub(super) const STEPS: &[Step] = &[
     Step { name: "runs of workflows", service: "actor", table: "run", run: request_check },
     Step { name: "classes of actors and workflows", service: "actor", table: "class", run: migrate_class },
-    Step { name: "triggers of workflows", service: "workflow", table: "triggers", run: join_group },
 ];
 
 /// The name of the timer that has the runs of a workflow checked.
@@ -123,13 +119,4 @@ fn migrate_class(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
     }
     // A version of 2027 can have runs of 2026 too.
     tx.set_timer(CHECK_RUNS, tx.now(), BeginAdoptionRequest { entity: tx.key().into() })
-}
-
-/// Before format 7 a workflow kept its own position in its topic. `Wake` hands that to a consumer group.
-fn join_group(tx: &mut Tx, _: &mut Visit) -> Result<()> {
-    let triggers = tx.get_or_default(&TRIGGERS)?;
-    if triggers.topic.is_empty() || triggers.is_in_group || tx.timer(EVENTS)?.is_some() {
-        return Ok(());
-    }
-    tx.set_timer(EVENTS, tx.now(), WakeRequest::default().name(tx.key().into()))
 }

@@ -5,7 +5,6 @@ use sdk::{Format, Json, Sandbox};
 use service_actor::DeployRequest;
 use service_actor::internals::workflow_engine::journal::{Journal, State};
 use service_actor::runs::{ReadRunRequest, run_entity, workflow_entity};
-use service_workflow::Triggers;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -152,16 +151,4 @@ fn the_runs_of_a_workflow_are_checked_once_timers_run() {
     assert_eq!(workflows.call(status.clone()).unwrap().status, "running");
     actors.advance(Duration::ZERO);
     assert_eq!(workflows.call(status).unwrap().reason, "needs_review");
-}
-
-#[test]
-fn a_trigger_without_a_group_joins_one_once_timers_run() {
-    let workflows = services().1;
-    let triggers = Triggers::default().topic("orders".into()).position(7);
-    workflows.change("order", |tx| tx.put(&TRIGGERS, &triggers)).unwrap();
-    assert_eq!(visit(&workflows, "order", join_group), [""; 0]);
-    assert!(workflows.sent().is_empty());
-    workflows.advance(Duration::ZERO);
-    let request = &workflows.sent()[0].request;
-    assert_eq!((&request["is_conversion"], &request["after"]), (&json!(true), &json!(7)));
 }

@@ -9,6 +9,7 @@ use actors::lookup::LookupMap;
 use sdk::Service;
 use sdk::describe::{Described, describe};
 use sdk::end_user::UserEntry;
+use sdk::records::Inspector;
 use sdk::screen::{Screen, Sender};
 use sdk::shortcut::Shortcut;
 use std::sync::{Arc, OnceLock};
@@ -27,6 +28,7 @@ pub struct Catalogue {
     shortcuts: LookupMap<(&'static str, &'static str), Arc<Shortcut>>,
     /// The endpoints that `_.RestoreStep` may call.
     pub(super) restore_steps: Arc<[Endpoint]>,
+    inspectors: Vec<(&'static str, &'static dyn Inspector)>,
     pub(super) recent: Arc<RecentReplies>,
     definitions: Vec<Service>,
     /// The descriptions of the services. They are built on first use, because building them would take a third of a
@@ -79,10 +81,16 @@ impl Catalogue {
             audited,
             shortcuts,
             restore_steps,
+            inspectors: services.iter().filter_map(|service| Some((service.name(), service.inspector()?))).collect(),
             recent: Arc::default(),
             definitions,
             described: OnceLock::new(),
         }
+    }
+
+    /// Returns the inspector of a service that stores records.
+    pub fn inspector(&self, service: &str) -> Option<&'static dyn Inspector> {
+        self.inspectors.iter().find(|(name, _)| name.eq_ignore_ascii_case(service)).map(|(_, inspector)| *inspector)
     }
 
     /// Returns the collection that a call would destroy, such as a table or a topic, if there is one.

@@ -121,6 +121,10 @@ impl Gateway for IngressGateway {
         self.ingress().ok()?.catalogue.endpoint(service, endpoint)
     }
 
+    fn inspector(&self, service: &str) -> Option<&'static dyn sdk::records::Inspector> {
+        self.ingress().ok()?.catalogue.inspector(service)
+    }
+
     fn ran_on_another_entity(&self, call: GuestCall) -> BoxFuture<'static, Result<bool, Error>> {
         let ingress = self.ingress();
         Box::pin(async move { ran_on_another_entity(&*ingress?, call).await })

@@ -3,7 +3,6 @@
 mod actors;
 mod classes;
 mod internal;
-pub(crate) mod protection;
 #[doc(hidden)]
 pub mod runs;
 #[doc(hidden)]
@@ -19,7 +18,6 @@ pub use turns::*;
 
 use guest::code::Piece;
 use guest::logs::LogLines;
-use protection::*;
 use runs::*;
 use sdk::migration::ReviewResponse;
 use steps::*;
@@ -103,10 +101,6 @@ endpoints! { actor [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
     internal reads Handler ReviewRuns(ReviewRunsRequest) -> ReviewResponse;
     [RestoreStep] internal Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
-    internal Command Protect(ProtectRequest) -> Done, key entity;
-    internal Handler ExtendCall(ExtendCallRequest) -> Done;
-    internal Command CallExtended(CallExtendedRequest) -> Done, key entity;
-    internal Handler ExtendSteps(ExtendStepsRequest) -> Done;
 }
 
 /// No class with this name is deployed.

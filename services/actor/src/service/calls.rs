@@ -99,7 +99,7 @@ fn keep_failed(
         // The old id would only return the refusal again.
         failed.id = tx.new_id();
     } else {
-        protection::begin(tx, record.last_dead_letter, Duration::ZERO)?;
+        protection::begin(tx, record.last_dead_letter, tx.now())?;
     }
     tx.put_at(&FAILED_CALLS, &record.last_dead_letter, &failed)
 }

@@ -19,7 +19,7 @@ pub(crate) mod mutants;
 mod notices;
 mod post;
 pub mod presence;
-mod protection;
+pub mod protection;
 mod ready;
 mod refusal_options;
 mod remote;
@@ -42,7 +42,8 @@ use sdk::screen::BAD_RELEASE;
 
 /// Returns the `actor` service.
 pub fn service() -> Service {
-    let service = Service::new("actor", "Run your own stateful classes, one message at a time")
+    let service = Service::new("actor", "Run your own stateful classes, one message at a time");
+    let service = sdk::retain::scheduler::declare::<protection::RunsAndCalls>(service)
         .category("hosting")
         .display_name("Actors")
         .hints(HINTS)
@@ -149,10 +150,6 @@ pub fn service() -> Service {
         .restore_keeps_effects::<workflow_engine::restored::Begun>()
         .command(workflow_engine::restored::mark)
         .query(workflow_engine::restored::check)
-        .command(protection::protect)
-        .job(protection::extend_call)
-        .command(protection::call_extended)
-        .job(workflow_engine::protection::extend)
         .user_handler(Audience::SignedIn, end_users::call)
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)

@@ -19,22 +19,6 @@ const BUILD_FOLDERS: [&str; 3] = ["dist", "build", "out"];
 const COMPRESSED: [&str; 8] = ["text/", "json", "xml", "wasm", "ttf", "otf", "sfnt", "icon"];
 /// A smaller file fits into one packet without compression.
 const COMPRESSED_BYTES_MIN: usize = 1024;
-/// Content types that are chosen by file name alone. Browsers require exactly these types, and the files may be in any
-/// encoding.
-const TYPES: [(&str, &str); 11] = [
-    ("css", "text/css"),
-    ("htm", "text/html"),
-    ("html", "text/html"),
-    ("js", "text/javascript"),
-    ("map", "application/json"),
-    ("mjs", "text/javascript"),
-    ("ttf", "font/ttf"),
-    ("wasm", "application/wasm"),
-    ("webmanifest", "application/manifest+json"),
-    ("woff", "font/woff"),
-    ("woff2", "font/woff2"),
-];
-
 /// A version's content before it is stored.
 #[derive(Default)]
 pub struct Bundle {
@@ -86,8 +70,7 @@ impl Bundle {
         let mut room = (BYTES_MAX as usize).saturating_sub(plain_bytes);
         let is_hidden = |path: &str| path.split('/').any(|name| name.starts_with('.') && name != ".well-known");
         for (path, content) in files.into_iter().filter(|(path, _)| !is_hidden(path)) {
-            let by_name = TYPES.iter().find(|(known, _)| *known == extension(&path)).map(|(_, kind)| *kind);
-            let kind = by_name.unwrap_or_else(|| media::sniff(&content, &path, ""));
+            let kind = media::by_name(&path).unwrap_or_else(|| media::sniff(&content, &path, ""));
             let is_utf8_text = kind.starts_with("text/") && str::from_utf8(&content).is_ok();
             let media_type = if is_utf8_text { format!("{kind}; charset=utf-8") } else { kind.into() };
             let (at, bytes) = (self.content.len() as u64, content.len() as u64);

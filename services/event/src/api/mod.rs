@@ -1,38 +1,33 @@
 //! The endpoints, errors and API types of the `event` service.
 
 mod background;
-mod causes;
 #[doc(hidden)]
 pub mod changes;
 mod consume;
+#[doc(hidden)]
+pub mod delivery;
 mod internal;
-mod protection;
 mod queue;
 #[doc(hidden)]
 pub mod trigger;
 mod upgrades;
-mod watch;
 
 pub use background::*;
-#[doc(hidden)]
-pub use causes::*;
 pub use consume::*;
 pub use internal::*;
-#[doc(hidden)]
-pub use protection::*;
 pub use queue::*;
 #[doc(hidden)]
 pub use upgrades::UpgradeEventsRequest;
-pub use watch::{LagRequest, WORKFLOW_WATCHER, WatchRequest};
 
 use changes::PublishChangesRequest;
+use delivery::{DeliverRequest, DispatchRequest, EndDeliveryRequest, PeekRequest, PeekResponse, SettleRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use trigger::{PeekRequest, PeekResponse, SettleRequest, SettleResponse, SubscribeRequest, UnsubscribeRequest};
+use trigger::{LagRequest, SubscribeRequest, UnsubscribeRequest};
 use wire::limits::Bound;
 use wire::{JsonObject, Reason, Rfc3339, endpoints};
 
-endpoints! { event [BuiltIn, InPackages, StartsWork]:
+endpoints! { event [BuiltIn, InPackages, LongJobs, StartsWork]:
     [Grantable, PublishesTo("topic")] Command Publish(PublishRequest) -> PublishResponse, key topic;
     [Grantable] Stream Consume(ConsumeRequest) -> ConsumeResponse;
     [Grantable] Query Read(ReadRequest) -> ReadResponse, key topic;
@@ -71,28 +66,22 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
     internal Command Late(LateRequest) -> LeaveResponse, key topic;
     internal frees Command Trim(TrimRequest) -> LeaveResponse, key topic;
 
-    internal Command Watch(WatchRequest) -> LeaveResponse, key topic;
     internal Query Offer(OfferRequest) -> OfferResponse, key topic;
     internal Command PublishDue(PublishDueRequest) -> LeaveResponse, key topic;
     internal Command Retry(RetryRequest) -> LeaveResponse, key topic;
     internal Command Keep(KeepRequest) -> LeaveResponse, key topic;
     internal frees Command Expire(ExpireRequest) -> LeaveResponse, key topic;
     internal Command Dispatch(DispatchRequest) -> LeaveResponse, key topic;
-    internal Handler Post(PostRequest) -> LeaveResponse;
-    internal sensitive Query Sign(SignRequest) -> SignResponse, key topic;
-    internal Command Posted(PostedRequest) -> LeaveResponse, key topic;
     internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
-    internal Query Causes(CausesRequest) -> Causes, key topic;
     internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
     internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
     internal Command Subscribe(SubscribeRequest) -> LeaveResponse, key topic;
     internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse, key topic;
     internal Command Proceed(ProceedRequest) -> LeaveResponse, key topic;
-    internal Query Peek(PeekRequest) -> PeekResponse, key topic;
-    internal Command Settle(SettleRequest) -> SettleResponse, key topic;
-    internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
-    internal Handler Protect(ProtectRequest) -> LeaveResponse;
-    internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;
+    internal Handler Deliver(DeliverRequest) -> LeaveResponse;
+    internal sensitive Query Peek(PeekRequest) -> PeekResponse, key topic;
+    internal Command Settle(SettleRequest) -> LeaveResponse, key topic;
+    internal Command EndDelivery(EndDeliveryRequest) -> LeaveResponse, key topic;
     internal Command PublishChanges(PublishChangesRequest) -> LeaveResponse, key topic;
 }
 

@@ -1,16 +1,26 @@
 //! The requests with which a function or a workflow consumes a topic. They are for those two services only.
 //!
-//! Such a *consumer* is named `function:NAME` or `workflow:NAME`. It sends `Subscribe`, and gets a `Wake` when its
-//! group has an event for it. A job of its own service then alternates [`peek`] and [`Delivery::settle`], and the
-//! consumer subscribes again when that job ends. The job therefore waits whenever the account's code is paused.
+//! Such a *consumer* is named `function:NAME` or `workflow:NAME`. It sends `Subscribe`, and the topic then calls
+//! [`Receive`] with one event at a time.
 
-use super::{DETAIL, DETAIL_BYTES_MAX, ID, NAME, OFFSET, SEQ, TOPIC, TopicEvent};
-use sdk::{Cx, Result};
+use super::delivery::{Attempt, Report};
+use super::{NAME, OFFSET, SEQ, TOPIC, TopicEvent};
+use sdk::{Key, Request, Result};
+use std::marker::PhantomData;
+use std::time::Duration;
 use wire::Reason;
+use wire::endpoint::kind;
+use wire::endpoint::property::Property;
 use wire::limits::Bound;
 
 /// A trigger's `group` is not a name, or its back-off exceeds the longest one.
 pub const BAD_TRIGGER: Reason = Reason::bad_request("bad_trigger");
+
+/// The name of the timer with which a consumer subscribes again, because an import or the loss of a Raft group can make
+/// its topic forget it.
+pub const RENEWAL: &str = "rewatch";
+/// The interval of that timer.
+pub const RENEWED_EVERY: Duration = Duration::from_secs(3600);
 
 pub const GROUP_KEY: Bound = Bound::bytes(0, 64);
 pub const ATTEMPTS: Bound = Bound::range(0, 1000);
@@ -33,9 +43,7 @@ wire::api_types! {
         pub max_backoff_ms: i32,
     }
 
-    /// Adds a consumer to its group unless it is a member.
-    ///
-    /// It also asks for one `Wake` when there is an event for it.
+    /// Adds a consumer to its group unless it is a member, and updates its settings.
     pub struct SubscribeRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
@@ -48,13 +56,14 @@ wire::api_types! {
         /// The position after which it starts, unless it continues at that of its group.
         #[schemars(transform = SEQ.on())]
         pub after: u64,
-        /// Whether it has kept its own position so far, as all triggers did before format 7.
+        /// Whether a migration hands over the position that the consumer has kept itself before format 7. It then gets
+        /// no event until it subscribes again, which it does not while its account is paused.
         pub is_conversion: bool,
         /// In a conversion, how often the next event has failed.
         #[schemars(transform = OFFSET.on())]
         pub failures: u32,
-        /// Whether it may be handling an event.
-        pub is_busy: bool,
+        /// Whether its code may run for minutes.
+        pub is_slow: bool,
         /// Unused. It keeps the place of a field that stored groups and messages have.
         #[serde(rename = "outlasts_outages")]
         pub reserved: bool,
@@ -73,32 +82,29 @@ wire::api_types! {
         pub consumer: String,
     }
 
-    /// Reads the event that a consumer should handle now.
-    pub struct PeekRequest {
+    /// Counts the events that wait for a consumer.
+    pub struct LagRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
+        /// The position after which it starts. It applies until the consumer has joined its group.
+        #[schemars(transform = SEQ.on())]
+        pub after: u64,
         /// The consumer.
         #[schemars(transform = NAME.on())]
         pub consumer: String,
-    }
-
-    /// The event that a consumer should handle now.
-    pub struct PeekResponse {
-        /// It is missing if there is no event, or if the consumer must wait.
-        pub delivery: Option<Delivery>,
     }
 
     /// One attempt to handle an event.
     pub struct Delivery {
         /// The event.
         pub event: TopicEvent,
-        /// The consumer's group.
-        pub group: String,
-        /// The sequence number of the event.
-        pub seq: u64,
-        /// The number of the attempt.
-        pub attempt: u32,
+        /// The attempt.
+        pub attempt: Attempt,
+        /// The consumer.
+        pub consumer: String,
+        /// Whether its code may run for minutes.
+        pub is_slow: bool,
         /// The group that first received the event. The request ids of all attempts derive from it.
         pub origin: String,
         /// An earlier consumer that may have handled the event without reporting it, if any.
@@ -121,49 +127,13 @@ wire::api_types! {
         /// When the field changed.
         pub until: wire::Rfc3339,
     }
-
-    /// Records the result of an attempt.
-    pub struct SettleRequest {
-        /// The name of the topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// The consumer's group.
-        #[schemars(transform = NAME.on())]
-        pub group: String,
-        /// The sequence number of the event.
-        #[schemars(transform = SEQ.on())]
-        pub seq: u64,
-        /// The id of the event.
-        #[schemars(transform = ID.on())]
-        pub id: String,
-        /// The number of the attempt.
-        #[schemars(transform = OFFSET.on())]
-        pub attempt: u32,
-        /// What went wrong, if the attempt failed.
-        #[schemars(transform = DETAIL.on())]
-        pub error: Option<String>,
-        /// Whether the attempt has no result yet, and may have to wait for a long time.
-        pub is_interrupted: bool,
-        /// Whether the error is a refusal, which by default is retried only briefly.
-        pub is_refusal: bool,
-        /// Whether another attempt would be pointless or harmful.
-        pub is_final: bool,
-    }
-
-    /// The result of an attempt is stored.
-    pub struct SettleResponse {
-        /// Whether the event has become a dead letter.
-        pub is_dead: bool,
-        /// Whether the consumer's log should say that it keeps waking itself.
-        pub is_looping: bool,
-    }
 }
 
 impl SubscribeRequest {
     /// Returns whether the consumer's events are retried for a day by default, and block only their own keys meanwhile.
     /// That holds for functions. A workflow's trigger only starts runs, which have retries of their own.
     pub fn outlasts_outages(&self) -> bool {
-        !self.consumer.starts_with(super::WORKFLOW_WATCHER)
+        Workflows::name_of(&self.consumer).is_none()
     }
 }
 
@@ -190,49 +160,80 @@ impl TriggerSettings {
     }
 }
 
-pub async fn peek(cx: &Cx, topic: &str, consumer: &str) -> Result<Option<Delivery>> {
-    Ok(cx.call(PeekRequest { topic: topic.into(), consumer: consumer.into() }).await?.delivery)
+/// A service whose code consumes topics.
+pub trait Consumers: Clone + Default + Send + Sync + 'static {
+    const SERVICE: &'static str;
+
+    /// Returns the name by which a topic knows the function or workflow `name`.
+    fn consumer(name: &str) -> String {
+        format!("{}:{name}", Self::SERVICE)
+    }
+
+    /// The inverse of [`Consumers::consumer`].
+    fn name_of(consumer: &str) -> Option<&str> {
+        consumer.strip_prefix(Self::SERVICE)?.strip_prefix(':')
+    }
 }
 
-impl Delivery {
-    /// Records that the attempt has succeeded, or has failed as `result` says. Returns lines for the consumer's log.
-    pub async fn settle(&self, cx: &Cx, mut result: SettleRequest) -> Result<Vec<String>> {
-        let Delivery { event: TopicEvent { topic, id, gap, timestamp, .. }, group, attempt, .. } = self;
-        if let Some(error) = &mut result.error {
-            error.truncate(error.floor_char_boundary(DETAIL_BYTES_MAX));
-        }
-        let settled = self.report(cx, result).await?;
-        let mut lines = vec![];
-        if *gap {
-            lines.push(format!(
-                "events of the topic {topic} from before {timestamp} expired before they were delivered: see \
-                 event.DeadLetters"
-            ));
-        }
-        if settled.is_dead {
-            lines.push(format!(
-                "the event {id} failed {attempt} times, and was moved to the topic {topic}.dead and to the dead \
-                 letters of the group {group}"
-            ));
-        }
-        if settled.is_looping {
-            lines.push(format!(
-                "this trigger keeps waking itself: the event {id} of the topic {topic} ends a long chain of events \
-                 that it has caused. Make it ignore its own writes and events; for a table, use `on` with `changed`"
-            ));
-        }
-        Ok(lines)
-    }
+#[derive(Clone, Default)]
+pub struct Functions;
 
-    /// Asks the group to keep the request ids of an attempt that must wait. If that fails, the attempt waits all the same.
-    pub async fn interrupt(&self, cx: &Cx) {
-        let _ = self.report(cx, SettleRequest::default().is_interrupted(true)).await;
-    }
+impl Consumers for Functions {
+    const SERVICE: &'static str = "function";
+}
 
-    async fn report(&self, cx: &Cx, result: SettleRequest) -> Result<SettleResponse> {
-        let request = result.topic(self.event.topic.clone()).group(self.group.clone()).id(self.event.id.clone());
-        // A repeated job may have another event or result, so it must not get the stored reply.
-        let cx = cx.under(&format!(" settle {}", sdk::hex(&cx.node_context().random::<16>())));
-        cx.call(request.seq(self.seq).attempt(self.attempt)).await
+#[derive(Clone, Default)]
+pub struct Workflows;
+
+impl Consumers for Workflows {
+    const SERVICE: &'static str = "workflow";
+}
+
+/// Passes an event to a consumer. The reply is `None` if that no longer reads the topic. After an error, the attempt is
+/// made again and does not count.
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+#[serde(default, bound(deserialize = "C: Default", serialize = ""))]
+#[schemars(bound = "C: Default", rename = "ReceiveRequest")]
+pub struct Receive<C> {
+    /// The name of the function or workflow.
+    pub name: String,
+    pub delivery: Delivery,
+    #[serde(skip)]
+    pub service: PhantomData<C>,
+}
+
+impl<C: Consumers> Request for Receive<C> {
+    type Response = Option<Report>;
+    type Kind = kind::Handler;
+    const SERVICE: &'static str = C::SERVICE;
+    const ENDPOINT: &'static str = "~Receive";
+    const INTERNAL: bool = true;
+    const SENSITIVE: bool = true;
+    const BODY_BYTES_MAX: usize = 32 << 20;
+    const PROPERTIES: &'static [Property] = &[Property::PartOfJob];
+}
+
+/// Adds a warning to a consumer's log.
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+#[serde(default, bound(deserialize = "C: Default", serialize = ""))]
+#[schemars(bound = "C: Default", rename = "WarnRequest")]
+pub struct Warn<C> {
+    /// The name of the function or workflow.
+    pub name: String,
+    pub text: String,
+    #[serde(skip)]
+    pub service: PhantomData<C>,
+}
+
+impl<C: Consumers> Request for Warn<C> {
+    type Response = ();
+    type Kind = kind::Command;
+    const SERVICE: &'static str = C::SERVICE;
+    const ENDPOINT: &'static str = "~Warn";
+    const KEY: &'static str = "name";
+    const INTERNAL: bool = true;
+
+    fn key(&self) -> Key {
+        Key::of(&self.name)
     }
 }

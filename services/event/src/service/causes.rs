@@ -1,7 +1,6 @@
 //! Remembers which request has published an event, so that its trace includes the event's triggers and webhooks.
 
 use super::log::id_of;
-use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace::{self, Trace};
 use std::time::Duration;
@@ -22,10 +21,6 @@ pub fn remember(tx: &mut Tx, ids: &[String]) -> Result<()> {
 
 pub fn of(rows: &impl Read, id: &str) -> Result<Trace> {
     Ok(trace::parse(&saved(rows, id)?))
-}
-
-pub fn read(view: &View, req: CausesRequest) -> Result<Causes> {
-    Ok(Causes { contexts: req.ids.iter().map(|id| saved(view, id)).collect::<Result<_>>()? })
 }
 
 pub fn saved(rows: &impl Read, id: &str) -> Result<String> {

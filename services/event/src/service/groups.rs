@@ -138,9 +138,6 @@ impl<'t, 'a> GroupTx<'t, 'a> {
 
     pub fn end(mut self) -> Result<StateResponse> {
         self.dispatch()?;
-        if names::is_trigger(&self.group) && self.stored.as_ref().is_some_and(|old| old.freed != self.progress.freed) {
-            self.wake_trigger()?;
-        }
         if names::is_trigger(&self.group) && self.queue.dead < self.stored_queue.dead {
             self.use_freed_room()?;
         }

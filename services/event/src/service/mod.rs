@@ -5,6 +5,7 @@ pub mod consume;
 mod dead;
 pub mod delayed;
 mod delays;
+pub mod delivery;
 mod examples;
 pub mod groups;
 mod lines;
@@ -12,19 +13,18 @@ pub mod log;
 mod names;
 pub mod offers;
 mod positions;
-mod protection;
+pub mod protection;
 pub mod publish;
 mod queue;
 pub mod replay;
 pub mod retention;
 mod retry;
-mod settings;
+pub mod settings;
 pub mod share;
 mod survey;
-mod triggers;
+pub mod triggers;
 mod unhandled;
 mod upgrades;
-mod watch;
 pub mod webhook;
 
 use crate::api::*;
@@ -35,7 +35,7 @@ use sdk::Service;
 /// Returns the `event` service.
 pub fn service() -> Service {
     examples::add(
-        without_endpoints()
+        sdk::retain::scheduler::declare::<protection::FailedEvents>(without_endpoints())
             .command(delayed::publish)
             .stream(consume::consume)
             .query(log::read)
@@ -62,28 +62,22 @@ pub fn service() -> Service {
             .command(share::leave)
             .command(share::late)
             .command(retention::trim)
-            .command(watch::watch)
             .query(offers::read)
             .command(delayed::publish_due)
             .command(retry::retry)
             .command(retry::keep)
             .command(dead::expire)
-            .command(webhook::dispatch)
-            .job(webhook::post)
-            .query(webhook::sign)
-            .command(webhook::posted)
+            .command(delivery::dispatch)
             .query(share::holding)
-            .query(causes::read)
             .query(survey::lag)
             .command(publish::upgrade)
             .command(triggers::members::subscribe)
             .command(triggers::members::unsubscribe)
             .command(triggers::members::proceed)
-            .query(triggers::delivery::peek)
-            .command(triggers::delivery::settle)
-            .command(protection::begin)
-            .job(protection::run)
-            .command(protection::end)
+            .job(delivery::job::deliver)
+            .query(delivery::peek)
+            .command(delivery::settle)
+            .command(delivery::end)
             .command(publish::publish_changes)
             .surveyed(triggers::loops::LOOPS.name(), triggers::loops::survey)
             .surveyed(dead::DEAD.name(), survey::dead_letters)
@@ -127,7 +121,6 @@ pub fn without_endpoints() -> Service {
         .table(&AWAITED)
         .table(&KEYS)
         .table(&HELD)
-        .row(&watch::WATCHERS)
         .table(&log::PLACES)
         .row(&delays::DELAYS)
         .table(&delays::DELAYED)
@@ -137,10 +130,9 @@ pub fn without_endpoints() -> Service {
         .table(&lines::READY)
         .table(&retry::COPIES)
         .table(&protection::PROTECTIONS)
-        .table(&protection::PROTECTION_QUEUE)
         .table(&dead::DEAD)
         .table(&dead::DEAD_IDS)
-        .row(&webhook::HOOKED)
+        .row(&delivery::TARGETED)
         .row(&offers::RECIPIENTS)
         .row(&positions::JUMPS)
         .row(&positions::FLOOR)

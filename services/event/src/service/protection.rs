@@ -1,15 +1,13 @@
 //! Keeps the request ids of a failed event for as long as it can be delivered again, so that no write is repeated.
 //!
-//! A failure gives the event a row and a place in the topic's queue, from which one job [extends](sdk::retain) the ids
-//! in batches. An event that succeeds at once has neither.
+//! A failure gives the event a row, and has its ids [extended](sdk::retain). An event that succeeds at once has no row.
 
 use super::groups::{GroupTx, Open};
 use super::retry::read_event;
 use super::{names, upgrades};
-use crate::api::*;
+use sdk::hex;
 use sdk::prelude::*;
-use sdk::retain::RetainRequest;
-use sdk::{JobState, Retry, hex};
+use sdk::retain::scheduler::{self, Extension, FailedWork, Ids};
 use service_support_common::numbered::show_id;
 use sha2::{Digest, Sha256};
 use std::time::Duration;
@@ -19,31 +17,26 @@ const DAY: Duration = Duration::from_secs(86_400);
 const EXTENDED_FOR: Duration = DAY.saturating_mul(38);
 /// An attempt that has timed out may still be writing, so each extension is repeated once after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(3600);
-/// The delay after the job has failed.
-const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// How many rows the command of an upgrade examines.
 const UPGRADED_MAX: usize = 500;
-/// The name of the job, and of the timer that starts it.
-const JOB: &str = "protect";
 
 /// A group's stored name and a sequence number.
 type EventKey = (String, u64);
 
 pub static PROTECTIONS: Table<EventKey, Protection> = Table::new("protections").expiring_with_grace();
-/// The events that wait for the job, by [`Protection::due`].
-pub static PROTECTION_QUEUE: Table<(i64, EventKey), ()> = Table::new("protection_queue");
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Protection {
-    /// See [`ProtectedEvent::target`].
+    /// The request id of the event's deliveries or, for a trigger, the entity of its journal.
     target: String,
     /// Until when another attempt is known to repeat no write.
     until: Time,
-    /// When the next extension is due, and whether it is the repetition.
-    due: Option<Time>,
+    /// Unused. Stored rows have a time here.
+    reserved_time: Option<Time>,
+    /// Whether the next extension is the repetition.
     is_repetition: bool,
-    /// A random number that changes whenever an extension is asked for.
-    revision: u64,
+    /// Unused. Stored rows have a number here.
+    reserved_number: u64,
     /// The table and the time of a change event that a worker has had, whose form an [upgrade](upgrades) can change.
     change: Option<(String, Time)>,
 }
@@ -77,7 +70,7 @@ impl GroupTx<'_, '_> {
         if self.queue.webhook.is_some() || starts_runs(&self.group) {
             return Ok(());
         }
-        let mut protection = self.take_protection(open.seq)?.unwrap_or_default();
+        let mut protection = self.tx.get_at(&PROTECTIONS, &(self.group.clone(), open.seq))?.unwrap_or_default();
         let target = if names::is_trigger(&self.group) { journal_of } else { request_id };
         protection.target = target(origin, &show_id(open.id));
         if !names::is_trigger(&self.group)
@@ -93,27 +86,28 @@ impl GroupTx<'_, '_> {
 
     /// Protects the writes of an attempt that may have stopped halfway, unless an extension is due anyway.
     pub fn protect_interrupted(&mut self, open: &Open, origin: &str) -> Result<()> {
-        let known = self.tx.get_at(&PROTECTIONS, &(self.group.clone(), open.seq))?;
-        if known.is_some_and(|protection| protection.due.is_some()) { Ok(()) } else { self.protect(open, origin) }
+        let is_due = scheduler::is_scheduled(self.tx, &work_of(&(self.group.clone(), open.seq)))?;
+        if is_due { Ok(()) } else { self.protect(open, origin) }
     }
 
     /// Extends an event's request ids again, if it has had an attempt.
     pub fn renew_protection(&mut self, seq: u64) -> Result<()> {
-        self.take_protection(seq)?.map_or(Ok(()), |protection| self.store_protection(seq, protection))
+        let protection = self.tx.get_at(&PROTECTIONS, &(self.group.clone(), seq))?;
+        protection.map_or(Ok(()), |protection| self.store_protection(seq, protection))
     }
 
     /// Stores an event's row, and asks for an extension. An event that is waiting for one keeps its place.
     pub fn store_protection(&mut self, seq: u64, protection: Protection) -> Result<()> {
         self.queue.has_failed = true;
-        enqueue(self.tx, (self.group.clone(), seq), protection)?;
-        start_next_job(self.tx)
+        enqueue(self.tx, &(self.group.clone(), seq), protection)
     }
 
     /// Removes an event's row, and returns it.
     pub fn take_protection(&mut self, seq: u64) -> Result<Option<Protection>> {
         let key = (self.group.clone(), seq);
         let Some(protection) = self.tx.get_at(&PROTECTIONS, &key)? else { return Ok(None) };
-        remove(self.tx, &key, &protection).map(|()| Some(protection))
+        self.tx.delete_at(&PROTECTIONS, &key)?;
+        scheduler::cancel::<FailedEvents>(self.tx, &work_of(&key)).map(|()| Some(protection))
     }
 }
 
@@ -130,108 +124,57 @@ pub fn has_lapsed(rows: &impl Read, group: &str, open: &Open, failed_at: Time) -
 pub fn after_upgrade(tx: &mut Tx, table: &str) -> Result<()> {
     for (key, protection) in tx.scan(&PROTECTIONS).take(UPGRADED_MAX)? {
         if protection.change.as_ref().is_some_and(|(changed, _)| changed == table) {
-            remove(tx, &key, &protection)?;
-            enqueue(tx, key, protection)?;
+            enqueue(tx, &key, protection)?;
         }
     }
-    start_next_job(tx)
+    Ok(())
 }
 
-fn enqueue(tx: &mut Tx, key: EventKey, protection: Protection) -> Result<()> {
-    let (now, revision) = (tx.now(), new_revision(tx));
-    let due = Some(protection.due.map_or(now, |due| due.min(now)));
-    store(tx, key, &Protection { due, is_repetition: false, revision, ..protection })
+fn enqueue(tx: &mut Tx, key: &EventKey, protection: Protection) -> Result<()> {
+    store(tx, key, &Protection { is_repetition: false, ..protection })?;
+    scheduler::schedule::<FailedEvents>(tx, &work_of(key), tx.now())
 }
 
-/// Returns a random number that fits a signed integer, as the numbers in requests must.
-fn new_revision(tx: &mut Tx) -> u64 {
-    tx.random() >> 1
+fn store(tx: &mut Tx, key: &EventKey, protection: &Protection) -> Result<()> {
+    tx.put_at_until(&PROTECTIONS, key, protection, tx.now().plus(EXTENDED_FOR))
 }
 
-fn store(tx: &mut Tx, key: EventKey, protection: &Protection) -> Result<()> {
-    tx.put_at_until(&PROTECTIONS, &key, protection, tx.now().plus(EXTENDED_FOR))?;
-    protection.due.map_or(Ok(()), |due| tx.put_at(&PROTECTION_QUEUE, &(due.0, key), &()))
+/// Returns the name by which the scheduler knows an event.
+pub fn work_of((group, seq): &EventKey) -> String {
+    format!("{seq}/{group}")
 }
 
-fn remove(tx: &mut Tx, key: &EventKey, protection: &Protection) -> Result<()> {
-    tx.delete_at(&PROTECTIONS, key)?;
-    protection.due.map_or(Ok(()), |due| tx.delete_at(&PROTECTION_QUEUE, &(due.0, key.clone())))
+/// Returns the row of the event with this name, unless it has expired or was deleted with its group.
+fn read(tx: &Tx, work: &str) -> Result<Option<(EventKey, Protection)>> {
+    let Some((Ok(seq), group)) = work.split_once('/').map(|(seq, group)| (seq.parse(), group)) else { return Ok(None) };
+    let key = (group.to_string(), seq);
+    Ok(tx.get_at(&PROTECTIONS, &key)?.map(|protection| (key, protection)))
 }
 
-fn begin_at(tx: &mut Tx, due: Time) -> Result<()> {
-    tx.set_timer(JOB, due, BeginProtectingRequest::default().topic(tx.key().into()))
-}
+#[derive(Clone, Default)]
+pub struct FailedEvents;
 
-pub fn begin(tx: &mut Tx, req: BeginProtectingRequest) -> Result<LeaveResponse> {
-    if !req.why.is_empty() {
-        tx.cancel_job(JOB)?;
-        begin_at(tx, tx.now().plus(RETRY_AFTER))?;
-    } else {
-        start_next_job(tx)?;
-    }
-    Ok(LeaveResponse {})
-}
+impl FailedWork for FailedEvents {
+    const SERVICE: &'static str = "event";
+    const EXTENDED_FOR: Duration = EXTENDED_FOR;
 
-/// Starts the job, or sets its timer if nothing is due. A running job does this itself when it ends.
-fn start_next_job(tx: &mut Tx) -> Result<()> {
-    if matches!(tx.job(JOB)?, Some(JobState::Waiting | JobState::Running)) {
-        return Ok(());
-    }
-    let (now, mut events) = (tx.now().max(tx.fired().unwrap_or_default()), vec![]);
-    let waiting = tx.scan(&PROTECTION_QUEUE).take(JOB_EVENTS_MAX)?;
-    for ((due, key), ()) in waiting.into_iter().take_while(|((due, _), ())| *due <= now.0) {
-        match tx.get_at(&PROTECTIONS, &key)?.filter(|protection| protection.due == Some(Time(due))) {
-            Some(Protection { target, revision, change, .. }) => {
-                let is_upgraded = change.map_or(Ok(false), |(table, at)| upgrades::has_followed(tx, &table, at))?;
-                events.push(ProtectedEvent { group: key.0, seq: key.1, target, revision, is_upgraded });
-            }
-            // The row has expired, or was deleted with its group.
-            None => tx.delete_at(&PROTECTION_QUEUE, &(due, key))?,
+    fn ids(tx: &Tx, work: &str) -> Result<Option<Ids>> {
+        let Some(((group, _), Protection { target, change, .. })) = read(tx, work)? else { return Ok(None) };
+        if names::is_trigger(&group) {
+            return Ok(Some(Ids { entities: vec![("function".into(), target)], ..Ids::default() }));
         }
+        let has_new_input = change.map_or(Ok(false), |(table, at)| upgrades::has_followed(tx, &table, at))?;
+        // A worker's refusals stay too, because any of its other writes may be a fallback.
+        Ok(Some(Ids { prefixes: vec![target], has_new_input, ..Ids::default() }))
     }
-    tx.cancel_timer(JOB)?;
-    if events.is_empty() {
-        return tx.scan(&PROTECTION_QUEUE).first()?.map_or(Ok(()), |((due, _), ())| begin_at(tx, Time(due)));
-    }
-    let failed = BeginProtectingRequest::default().topic(tx.key().into());
-    tx.start(JOB, ProtectRequest { topic: failed.topic.clone(), events }, Retry::never())?.if_failed(failed)
-}
 
-pub async fn run(job: Job, ProtectRequest { topic, events }: ProtectRequest) -> Result<()> {
-    let mut request = RetainRequest::lasting(job.node_context().now(), EXTENDED_FOR);
-    let mut upgraded = RetainRequest { has_new_input: true, ..request.clone() };
-    for event in &events {
-        match names::is_trigger(&event.group) {
-            true => request.entities.push(("function".into(), event.target.clone())),
-            // A worker's refusals stay too, because any of its other writes may be a fallback.
-            false if event.is_upgraded => upgraded.prefixes.push(event.target.clone()),
-            false => request.prefixes.push(event.target.clone()),
+    fn record(tx: &mut Tx, work: &str, extension: Extension) -> Result<Option<Duration>> {
+        let Some((key, mut protection)) = read(tx, work)? else { return Ok(None) };
+        if extension.is_used && protection.until > tx.now() {
+            protection.until = extension.until;
         }
+        let was_repetition = std::mem::replace(&mut protection.is_repetition, true);
+        store(tx, &key, &protection)?;
+        Ok((!was_repetition).then_some(REPEAT_AFTER))
     }
-    let (until, mut used) = (request.until, vec![]);
-    for request in [upgraded, request].into_iter().filter(|it| !it.prefixes.is_empty() || !it.entities.is_empty()) {
-        used.extend(job.call(request).await?);
-    }
-    job.call(EndProtectingRequest { topic, events, used, until }).await.map(drop)
-}
-
-pub fn end(tx: &mut Tx, req: EndProtectingRequest) -> Result<LeaveResponse> {
-    let now = tx.now();
-    // Running this command twice does no harm.
-    tx.keep_reply_until(now.plus(RETRY_AFTER));
-    for ProtectedEvent { group, seq, target, revision, .. } in req.events {
-        let (is_extended, key) = (names::is_trigger(&group) || req.used.contains(&target), (group, seq));
-        let Some(mut protection) = tx.get_at(&PROTECTIONS, &key)?.filter(|row| row.revision == revision) else {
-            continue;
-        };
-        remove(tx, &key, &protection)?;
-        if is_extended && protection.until > now {
-            protection.until = req.until;
-        }
-        let due = (!protection.is_repetition).then(|| now.plus(REPEAT_AFTER));
-        let revision = new_revision(tx);
-        store(tx, key, &Protection { due, is_repetition: true, revision, ..protection })?;
-    }
-    tx.cancel_job(JOB)?;
-    start_next_job(tx).map(|()| LeaveResponse {})
 }

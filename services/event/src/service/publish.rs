@@ -1,4 +1,4 @@
-//! Appends events to the log, and notifies the consumers, watchers and webhooks that wait for them.
+//! Appends events to the log, and notifies the consumers and targets that wait for them.
 
 use super::groups::Open;
 use super::log::{CHANGE_MARK, EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, empty_log, event_bytes, trim_at};
@@ -72,8 +72,7 @@ fn append_marked(
     if let Some(newest) = newest {
         super::offers::offer(tx, &newest)?;
     }
-    let has_triggers = super::watch::wake_all(tx)?;
-    if super::webhook::wake_all(tx)? || has_triggers {
+    if super::delivery::wake_all(tx)? {
         super::causes::remember(tx, &ids)?;
     }
     Ok(ids)

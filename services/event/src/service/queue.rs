@@ -9,7 +9,7 @@ use super::protection::PROTECTIONS;
 use super::retention::RECENT_GROUPS;
 use super::retry::{COPIES, LAST_ERRORS, ORIGINS};
 use super::settings::{Policy, QUEUES};
-use super::triggers::{TRIGGERS, Trigger, delivery};
+use super::triggers::{TRIGGERS, Trigger, attempts};
 use super::unhandled::{LOST, UNHANDLED, UNHANDLED_BYTES};
 use crate::api::*;
 use sdk::prelude::*;
@@ -108,7 +108,7 @@ fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Resul
         reserved: trigger.as_ref().is_some_and(Trigger::is_collecting),
         failing: trigger
             .as_ref()
-            .map(|trigger| delivery::failing(view, name, trigger))
+            .map(|trigger| attempts::failing(view, name, trigger))
             .transpose()?
             .unwrap_or_default(),
         lost: view.get_at(&LOST, name)?.map_or(0, |lost| lost.count as i64),

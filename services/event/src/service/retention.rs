@@ -122,8 +122,6 @@ fn save_unhandled(tx: &mut Tx, first: u64) -> Result<bool> {
 }
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
-    // Wake the functions that watch the topic. They register their watch again when they find the topic empty.
-    super::watch::wake_all(tx)?;
     let next = tx.get_or_default(&TOPIC)?.next;
     let triggers = tx.scan(&TRIGGERS).take(usize::MAX)?;
     delete_topic(tx, next, |tx| tx.delete_all())?;

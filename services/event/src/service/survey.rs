@@ -6,7 +6,7 @@ use super::positions::JUMPS;
 use super::settings::QUEUES;
 use super::unhandled::LOST;
 use super::{names, triggers};
-use crate::api::LagRequest;
+use crate::trigger::LagRequest;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation, Tally};
 
@@ -15,7 +15,7 @@ const GROUPS_MAX: usize = 10_000;
 const DAY_NS: i64 = 24 * 3600 * 1_000_000_000;
 
 pub fn lag(view: &View, req: LagRequest) -> Result<Tally> {
-    if let Some(tally) = triggers::delivery::lag(view, &req.consumer)? {
+    if let Some(tally) = triggers::attempts::lag(view, &req.consumer)? {
         return Ok(tally);
     }
     let log = view.get_or_default(&TOPIC)?;

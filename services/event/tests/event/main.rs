@@ -28,7 +28,10 @@ fn service() -> sdk::Service {
 const DAY: Duration = Duration::from_secs(86_400);
 
 fn events() -> Sandbox {
-    let sandbox = Sandbox::new(service());
+    // The tests play the functions themselves. This reply makes the job of a trigger wait.
+    let absent = async |_, _: trigger::Receive<trigger::Functions>| Ok(None);
+    let functions = Sandbox::new(sdk::Service::new("function", "").handler(absent));
+    let sandbox = Sandbox::new(service()).beside(&functions);
     // Advance the clock well past 1970, so that an event can be more than seven days old.
     sandbox.advance(DAY * 20_000);
     sandbox
@@ -108,9 +111,7 @@ fn a_reader_that_is_ahead_of_a_restored_topic_gets_every_new_event_once() {
         let earlier = after(old);
         assert_eq!((values(&earlier.events), after(earlier.last)), (kept.into(), new));
         old = earlier.last;
-        let woken = events.sent().len();
-        events.call(WatchRequest::default().topic(topic()).function("f".into()).after(lost)).unwrap();
-        assert_eq!(events.sent().len(), woken + 1);
+        assert_eq!(events.call(trigger::LagRequest::default().topic(topic()).after(lost)).unwrap().count, 2);
     }
 }
 

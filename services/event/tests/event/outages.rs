@@ -1,7 +1,7 @@
 //! Tests of the triggers of functions, which outlast an outage. The test plays the function.
 
 use super::retries::dead_letters;
-use super::triggers::{leave, next, replay, reservation, settle};
+use super::triggers::{Running, leave, next, replay, report, reservation, settle};
 use super::*;
 use rand::prelude::*;
 use service_event::trigger::*;
@@ -18,18 +18,10 @@ fn subscribed() -> Sandbox {
     events
 }
 
-/// Returns the next event, and subscribes again for as long as that wakes the function.
-fn take(events: &Sandbox) -> Option<Delivery> {
-    loop {
-        if let Some(delivery) = next(events, "pay") {
-            return Some(delivery);
-        }
-        let wakes = events.sent().len();
-        events.call(subscription()).unwrap();
-        if events.sent().len() == wakes {
-            return None;
-        }
-    }
+/// Returns the next event, once the group has read past the blocked ones.
+fn take(events: &Sandbox) -> Option<Running> {
+    events.advance(Duration::ZERO);
+    next(events, "pay")
 }
 
 fn group(events: &Sandbox) -> GroupState {
@@ -38,7 +30,7 @@ fn group(events: &Sandbox) -> GroupState {
 
 #[test]
 fn the_attempts_depend_on_the_settings_and_the_kind_of_failure() {
-    let failure = || SettleRequest::default().topic(topic()).error(Some("no".into()));
+    let failure = || service_event::delivery::Report::failure("no".into());
     let eight = || subscription().settings(TriggerSettings::default().max_attempts(8));
     for (subscription, failure, attempts) in [
         (subscription(), failure(), 31),
@@ -50,8 +42,9 @@ fn the_attempts_depend_on_the_settings_and_the_kind_of_failure() {
         let events = events();
         events.call(subscription).unwrap();
         publish(&events, "a");
-        while let Some(Delivery { group: name, event, seq, attempt, .. }) = next(&events, "pay") {
-            events.call(failure.clone().group(name).id(event.id).seq(seq).attempt(attempt)).unwrap();
+        while let Some(running) = next(&events, "pay") {
+            let attempt = running.attempt.number;
+            report(&events, running, failure.clone());
             assert_eq!(group(&events).failing.ends_with("times: no"), attempts == 31 && (5..31).contains(&attempt));
             events.advance(HOUR);
         }

@@ -3,6 +3,7 @@
 use super::retries::dead_letters;
 use super::*;
 use rand::prelude::*;
+use service_event::delivery::*;
 use service_event::trigger::*;
 
 fn subscription(events: &Sandbox, name: &str, group: &str) -> SubscribeRequest {
@@ -19,16 +20,38 @@ pub fn leave(events: &Sandbox, name: &str) {
     events.call(UnsubscribeRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap();
 }
 
-pub fn next(events: &Sandbox, name: &str) -> Option<Delivery> {
-    events.call(PeekRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap().delivery
+/// An attempt, and the slot that makes it.
+#[derive(Debug, PartialEq)]
+pub struct Running {
+    slot: Slot,
+    delivery: Delivery,
 }
 
-pub fn settle(events: &Sandbox, delivery: Delivery, fails: bool) {
-    let request = SettleRequest::default().topic(topic()).group(delivery.group).id(delivery.event.id);
-    events.call(request.seq(delivery.seq).attempt(delivery.attempt).error(fails.then(|| "no".into()))).unwrap();
+impl std::ops::Deref for Running {
+    type Target = Delivery;
+
+    fn deref(&self) -> &Delivery {
+        &self.delivery
+    }
 }
 
-/// Handles all events that a function gets, once a removed predecessor has stopped.
+pub fn next(events: &Sandbox, name: &str) -> Option<Running> {
+    let groups = events.call(GroupsRequest::default().topic(topic()).triggers(true)).unwrap().groups;
+    let slot =
+        Slot::default().group(groups.into_iter().find(|group| group.consumer == format!("function:{name}"))?.name);
+    let delivery = events.call(PeekRequest { topic: topic(), slot: slot.clone() }).unwrap().delivery?;
+    Some(Running { slot, delivery })
+}
+
+pub fn report(events: &Sandbox, Running { slot, delivery }: Running, report: Report) {
+    events.call(SettleRequest { topic: topic(), slot, attempt: delivery.attempt, report: Some(report) }).unwrap();
+}
+
+pub fn settle(events: &Sandbox, running: Running, fails: bool) {
+    report(events, running, Report::default().error(fails.then(|| "no".into())));
+}
+
+/// Handles all events that a function gets.
 pub fn drain(events: &Sandbox, name: &str) -> String {
     events.advance(Duration::from_secs(10));
     let mut handled = String::new();
@@ -114,13 +137,14 @@ fn an_ordinary_group_of_the_same_name_is_separate() {
 }
 
 #[test]
-fn a_successor_waits_for_the_event_in_progress_and_gives_the_group_back() {
+fn a_successor_does_not_repeat_the_event_in_progress_and_gives_the_group_back() {
     let events = events();
     join(&events, "old", "");
     ["a", "b"].into_iter().for_each(|value| drop(publish(&events, value)));
     let running = next(&events, "old").unwrap();
     join(&events, "new", "old");
-    assert_eq!(drain(&events, "new") + &drain(&events, "old"), "");
+    assert_eq!(next(&events, "new").unwrap().predecessor, "function:old");
+    assert_eq!(drain(&events, "old"), "");
     settle(&events, running, false);
     join(&events, "old", "");
     assert_eq!(drain(&events, "new"), "b");
@@ -216,7 +240,9 @@ fn a_conversion_after_an_import_returns_to_the_imported_position() {
     publish(&events, "b");
     for _ in 0..2 {
         events.call(imported.clone()).unwrap();
-        assert_eq!(next(&events, "pay").unwrap().attempt, 2);
+        assert!(next(&events, "pay").is_none());
+        events.call(imported.clone().is_conversion(false)).unwrap();
+        assert_eq!(next(&events, "pay").unwrap().attempt.number, 2);
         assert_eq!(drain(&events, "pay"), "b");
     }
 }

@@ -155,31 +155,11 @@ api_types! {
         pub why: String,
     }
 
-    /// Starts to deliver the topic's events. The `event` service sends this when the topic has new events.
-    pub struct WakeRequest {
+    /// Subscribes the function to its topic again.
+    pub struct RenewRequest {
         /// The function's name.
         #[schemars(transform = ID.on())]
         pub name: String,
-        /// The error of the previous delivery job, if it failed. The next delivery is then delayed.
-        #[schemars(transform = WHY.on())]
-        pub why: String,
-    }
-
-    /// Ends a delivery of events.
-    pub struct AdvanceRequest {
-        /// The function's name.
-        #[schemars(transform = ID.on())]
-        pub name: String,
-        /// The topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// The position at which the function joined its group.
-        #[schemars(transform = NUMBER.on())]
-        pub from: u64,
-        /// Whether the delivery stopped because the function could not be started for the next event.
-        pub is_blocked: bool,
-        /// Whether the function has joined its group.
-        pub is_in_group: bool,
     }
 
     /// Finds the owner of a public id.
@@ -206,20 +186,5 @@ api_types! {
         pub name: String,
         /// When the call was due.
         pub time: Rfc3339,
-    }
-
-    /// Passes the next events to a function.
-    pub struct ConsumeRequest {
-        /// The function's name.
-        #[schemars(transform = ID.on())]
-        pub name: String,
-        /// The topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// The position at which the function joins its group, or has joined it.
-        #[schemars(transform = NUMBER.on())]
-        pub after: u64,
-        /// Whether the function has joined its group.
-        pub is_in_group: bool,
     }
 }

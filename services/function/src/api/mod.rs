@@ -18,6 +18,7 @@ use guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
 use guest::limit::LIMITS;
 use guest::logs::{LogLines, NUMBER};
 use guest::settings::{ENV, FILE, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
+use service_event::trigger::LagRequest;
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
@@ -56,11 +57,9 @@ endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs,
     internal frees Command Sweep(SweepRequest) -> Done, key name;
     internal Command Append(AppendRequest) -> Done, key name;
     internal Command Tick(TickRequest) -> Done, key name;
-    // Its timers also fire while the account is paused, so that a trigger joins its group before its events expire.
-    internal frees Command Wake(WakeRequest) -> Done, key name;
-    internal Command Advance(AdvanceRequest) -> Done, key name;
+    internal Command Renew(RenewRequest) -> Done, key name;
     [RestoreStep] internal Command SetId(SetIdRequest) -> Done, key name;
-    internal Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;
+    internal Query ReadPosition(ReadPositionRequest) -> LagRequest, key name;
     [RestoreStep] internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     [RestoreStep] internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
@@ -68,7 +67,6 @@ endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs,
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;
     internal Handler Build(BuildRequest) -> Done;
     internal Handler Fire(FireRequest) -> Done;
-    internal Handler Consume(ConsumeRequest) -> Done;
 }
 
 /// The longest `source`, in bytes. Larger code is sent with `Upload`.

@@ -160,7 +160,8 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
     }
     let triggers = &mut change.triggers;
     if !triggers.topic.is_empty() {
-        triggers.after = find_start(cx, triggers).await?;
+        let end = service_event::PlaceRequest { topic: triggers.topic.clone(), ..Default::default() };
+        triggers.after = inner::call(cx, end).await?.after;
     }
     if !code.is_empty() {
         change.upload = upload(cx, &change.name, &code).await?;
@@ -171,19 +172,6 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         None => change.id.clear(),
     }
     inner::call(cx, change.account(cx.account().to_string()).request_id(caller.request_id.clone())).await.map(drop)
-}
-
-/// Returns the end of the topic, or the position of the function that `group` names if that has not joined its group yet.
-async fn find_start(cx: &Cx, Triggers { topic, settings, .. }: &Triggers) -> Result<u64> {
-    let end = inner::call(cx, service_event::PlaceRequest { topic: topic.clone(), ..Default::default() }).await?.after;
-    if settings.group.is_empty() {
-        return Ok(end);
-    }
-    match inner::call(cx, ReadPositionRequest { name: settings.group.clone() }).await {
-        Ok(old) if old.topic == *topic && !old.is_in_group => Ok(old.after),
-        Err(error) if !error.is(&NOT_FOUND) => Err(error),
-        _ => Ok(end),
-    }
 }
 
 pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> {

@@ -8,7 +8,7 @@ mod invoke;
 mod queries;
 mod repo;
 pub mod rows;
-mod subscription;
+pub mod subscription;
 mod triggers;
 mod versions;
 
@@ -69,7 +69,7 @@ pub fn service() -> Service {
         .display_name("Functions")
         .row(&FUNCTION)
         .reconcile(FUNCTION.name(), versions::register_again)
-        .surveyed(FUNCTION.name(), triggers::backlog)
+        .surveyed(FUNCTION.name(), subscription::backlog)
         .table(&VERSIONS)
         .blobs(&CONTENT)
         .table(&LOG)
@@ -91,7 +91,7 @@ pub fn service() -> Service {
         .command(versions::upload)
         .query(queries::versions)
         .handler(deploy::rollback)
-        .handler(triggers::read_backlog)
+        .handler(subscription::read_backlog)
         .query(queries::load)
         .query(queries::read_code)
         .query(queries::read_log)
@@ -101,10 +101,11 @@ pub fn service() -> Service {
         .command(versions::sweep)
         .command(versions::append)
         .command(triggers::tick)
-        .command(triggers::wake)
-        .command(triggers::advance)
+        .command(subscription::renew_on_timer)
+        .handler(triggers::receive)
+        .command(triggers::warn)
         .command(versions::set_id)
-        .query(triggers::read_position)
+        .query(subscription::read_position)
         .command(ids::claim)
         .command(ids::bind)
         .command(ids::hold)
@@ -112,7 +113,6 @@ pub fn service() -> Service {
         .handler(invoke::serve)
         .job(deploy::build)
         .job(triggers::fire)
-        .job(triggers::consume)
         .user_handler(Audience::SignedIn, end_users::call)
         .refuses::<DeployRequest>(CHANGE_ERRORS)
         .refuses::<UpdateRequest>(CHANGE_ERRORS)

@@ -21,8 +21,8 @@ pub struct Record {
     pub pending: Option<Triggers>,
     /// The position in the topic at which it joins its group, or has joined it.
     pub position: u64,
-    /// How often the function has failed on the next event before it joins its group.
-    pub failures: u32,
+    /// Formats before 7 counted the failures of the next event here.
+    pub reserved: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -1,14 +1,17 @@
-//! Keeps a function in the consumer group of its topic. [`service_event::trigger`] describes the protocol.
-//!
-//! A function that was stored before format 7 has its own position and its own count of failures, and its
-//! `consumer_group` is empty. It hands both to its group at the first opportunity.
+//! Keeps a function in the consumer group of its topic, and counts the events that wait for it.
 
 use super::invoke::label;
-use super::rows::Record;
+use super::rows::{FUNCTION, Record};
 use crate::api::*;
-use guest::triggers::{EVENTS, is_running};
+use guest::deployments::Deployed;
+use guest::directory::normal;
+use guest::settings::USUAL_TIME;
 use sdk::prelude::*;
-use service_event::trigger::{SubscribeRequest, TriggerSettings, UnsubscribeRequest};
+use sdk::survey::{Measure, Observation};
+use service_event::trigger::{
+    LagRequest, RENEWAL, RENEWED_EVERY, SubscribeRequest, TriggerSettings, UnsubscribeRequest,
+};
+use service_support_common::inner;
 
 impl Func {
     pub(super) fn trigger_settings(&self) -> TriggerSettings {
@@ -21,41 +24,64 @@ impl Func {
         (self.backoff_ms, self.max_backoff_ms) = (new.backoff_ms, new.max_backoff_ms);
     }
 
-    pub(super) fn is_in_group(&self) -> bool {
-        !self.consumer_group.is_empty()
+    /// A function whose first version did not compile names its topic, but does not read it.
+    pub fn reads_topic(&self) -> bool {
+        self.version > 0 && !self.topic.is_empty()
     }
 }
 
-/// Moves the function's own position to its group, if it has one. Returns whether the record has changed.
-pub fn convert(tx: &mut Tx, record: &mut Record) -> Result<bool> {
-    let shown = &record.shown;
-    if shown.topic.is_empty() || shown.version == 0 || shown.is_in_group() {
-        return Ok(false);
-    }
-    // The group delivers the events of an unfinished batch again, under the same request ids.
-    tx.cancel_job(EVENTS)?;
-    record.shown.consumer_group = label(tx.key());
-    let request = request(tx, record)?.is_conversion(true).failures(std::mem::take(&mut record.failures));
-    tx.send(request)?.or_parked();
-    Ok(true)
+pub fn request(Record { shown, position, .. }: &Record) -> SubscribeRequest {
+    let request = SubscribeRequest::default().topic(shown.topic.clone()).consumer(label(&shown.name));
+    let request = request.settings(shown.trigger_settings()).after(*position).version(shown.version.unsigned_abs());
+    request.is_slow(u64::from(shown.timeout.unsigned_abs()) > USUAL_TIME.as_secs())
 }
 
+/// Tells the function's topic of its present version and settings.
 pub fn renew(tx: &mut Tx, record: &Record) -> Result<()> {
-    let request = request(tx, record)?;
-    tx.send(request).map(|sent| sent.or_parked())
+    if !record.shown.reads_topic() {
+        return Ok(());
+    }
+    tx.send(request(record))?.or_parked();
+    tx.set_timer(RENEWAL, tx.now().plus(RENEWED_EVERY), RenewRequest { name: tx.key().into() })
+}
+
+pub fn renew_on_timer(tx: &mut Tx, _: RenewRequest) -> Result<Done> {
+    renew(tx, &tx.get_or_default(&FUNCTION)?).map(|()| Done {})
+}
+
+/// Renews the subscription, unless its timer is due. That timer may be paused, and the events must then wait too.
+pub fn renew_after_loss(tx: &mut Tx, record: &Record) -> Result<()> {
+    if tx.timer(RENEWAL)?.is_some_and(|due| due <= tx.now()) { Ok(()) } else { renew(tx, record) }
 }
 
 pub fn end(tx: &mut Tx, record: &mut Record) -> Result<()> {
-    convert(tx, record)?;
-    if !std::mem::take(&mut record.shown.consumer_group).is_empty() {
-        let request = UnsubscribeRequest::default().topic(record.shown.topic.clone()).consumer(label(tx.key()));
-        tx.send(request)?.or_parked();
+    if std::mem::take(&mut record.shown.consumer_group).is_empty() {
+        return Ok(());
     }
-    Ok(())
+    tx.send(UnsubscribeRequest { topic: record.shown.topic.clone(), consumer: label(tx.key()) })?.or_parked();
+    tx.cancel_timer(RENEWAL)
 }
 
-fn request(tx: &Tx, record: &Record) -> Result<SubscribeRequest> {
-    let request = SubscribeRequest::default().topic(record.shown.topic.clone()).consumer(label(tx.key()));
-    let request = request.version(record.shown.version.unsigned_abs());
-    Ok(request.settings(record.shown.trigger_settings()).after(record.position).is_busy(is_running(tx, EVENTS)?))
+/// Returns the query that counts the events which wait for a function, if it reads a topic.
+fn lag(Record { shown, position, .. }: Record) -> Option<LagRequest> {
+    shown.reads_topic().then(|| LagRequest { consumer: label(&shown.name), topic: shown.topic, after: position })
+}
+
+/// Counts the events that wait for the function, for the node's metrics.
+pub fn backlog(view: &View) -> Result<Option<Observation>> {
+    let Some(lag) = view.get(&FUNCTION)?.and_then(lag) else { return Ok(None) };
+    Measure::TriggerBacklog.queried(format!("the function {:?}", view.key()), &lag).map(Some)
+}
+
+pub fn read_position(view: &View, _: ReadPositionRequest) -> Result<LagRequest> {
+    Ok(lag(Record::read(view)?).unwrap_or_default())
+}
+
+pub async fn read_backlog(cx: Cx, req: BacklogRequest) -> Result<BacklogResponse> {
+    let lag = inner::call(&cx, ReadPositionRequest { name: normal(&req.name) }).await?;
+    if lag.topic.is_empty() {
+        return Ok(BacklogResponse::default());
+    }
+    let lag = inner::call(&cx, lag).await?;
+    Ok(BacklogResponse { events: lag.count as i64, oldest: (lag.count > 0).then_some(lag.time) })
 }

@@ -94,10 +94,7 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
 /// Switches to a version, and tells the trigger's group, which may then retry its waiting events early.
 fn activate(tx: &mut Tx, record: &mut Record, number: i32, version: &StoredVersion) -> Result<()> {
     record.activate(tx, number, version)?;
-    if record.shown.is_in_group() {
-        subscription::renew(tx, record)?;
-    }
-    Ok(())
+    subscription::renew(tx, record)
 }
 
 pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
@@ -120,10 +117,8 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 
 /// Registers the function again with its public id and its topic, which may have lost it.
 pub fn register_again(tx: &mut Tx) -> Result<Vec<String>> {
-    let Some(mut record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
-    if record.shown.version > 0 {
-        triggers::watch_again(tx, &mut record)?;
-    }
+    let Some(record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
+    subscription::renew_after_loss(tx, &record)?;
     let (Func { id, name, .. }, account) = (record.shown, tx.scope().caller.to_string());
     ids::send_binding(tx, BindRequest { id, name, account, is_used: true })?;
     Ok(vec![])

@@ -5,7 +5,6 @@ mod groups;
 mod large_replies;
 mod rates;
 mod retries;
-mod stored_triggers;
 mod triggers;
 
 use guest::engine::{Failure, HostCall, Report};
@@ -20,7 +19,7 @@ use std::time::Duration;
 /// The fake engine refuses the code `broken`, and throws for a request with `fail`. It logs each request, calls the
 /// endpoints of `wallet` that the request's `calls` names, and responds with its code and environment.
 fn sandbox() -> (Sandbox, FakeGateway) {
-    let (sandbox, gateway) = (Sandbox::new(service().command(stored_triggers::store)), FakeGateway::default());
+    let (sandbox, gateway) = (Sandbox::new(service()), FakeGateway::default());
     sandbox.provide(Arc::new(gateway.shared()));
     sandbox.provide(Arc::new(engine(|code, invocation| {
         let body = invocation.request.as_ref().map(|request| String::from_utf8_lossy(&request.body.0).into_owned());

@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use guest::gateway::{Gateway, GuestCall, SharedGateway};
 use guest::testing::FakeGateway;
 use service_event::PublishRequest;
-use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
+use service_event::trigger::{Functions, SubscribeRequest, UnsubscribeRequest, Warn};
 
 /// The `function` and `event` services, with the messages between them.
 pub struct Both {
@@ -19,7 +19,12 @@ pub struct Both {
 impl Both {
     pub fn new() -> Both {
         let (events, (functions, gateway)) = (Sandbox::new(service_event::service()), sandbox());
-        Both { functions: functions.beside(&events), events, gateway, delivered: (0, 0) }
+        Both {
+            functions: functions.clone().beside(&events),
+            events: events.beside(&functions),
+            gateway,
+            delivered: (0, 0),
+        }
     }
 
     fn deliver<R: sdk::Request>(&self, request: Value) {
@@ -34,8 +39,8 @@ impl Both {
 
     /// Lets time pass, and delivers messages until there are none.
     pub fn run(&mut self, seconds: u64) {
-        self.events.advance(Duration::from_secs(seconds));
         self.functions.advance(Duration::from_secs(seconds));
+        self.events.advance(Duration::from_secs(seconds));
         loop {
             if let Some(message) = self.functions.sent().get(self.delivered.0).cloned() {
                 self.delivered.0 += 1;
@@ -44,11 +49,10 @@ impl Both {
                     "event.unsubscribe" => self.deliver::<UnsubscribeRequest>(message.request),
                     other => panic!("an unexpected message to {other}"),
                 }
+                self.events.advance(Duration::ZERO);
             } else if let Some(message) = self.events.sent().get(self.delivered.1).cloned() {
                 self.delivered.1 += 1;
-                assert_eq!(message.endpoint, "function.wake");
-                self.functions.call::<WakeRequest>(serde_json::from_value(message.request).unwrap()).unwrap();
-                self.functions.advance(Duration::ZERO);
+                self.functions.call::<Warn<Functions>>(serde_json::from_value(message.request).unwrap()).unwrap();
             } else {
                 return;
             }
@@ -179,10 +183,9 @@ fn a_failing_event_holds_back_no_other_and_is_moved_to_the_dead_letter_topic() {
 fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let mut both = Both::new();
     both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.publish(json!({"calls": ["Debit"]}));
-    // The node dies after the job's first six calls. These start the job, read the event, the function, the stored
-    // response and the code, and journal the debit.
-    both.functions.lose_node_after(6);
+    both.publish(json!({"calls": ["Debit"], "fail": true}));
+    // The node dies after the job's first three calls. These start the job, read the event and pass it to the function.
+    both.events.lose_node_after(3);
     both.run(0);
     both.run(60);
     let ids: Vec<_> = both.gateway.calls().iter().map(|call| call.request_id.clone()).collect();
@@ -214,12 +217,12 @@ fn an_audit_leaves_a_blocked_event_to_its_timer_which_may_be_paused() {
     both.publish(json!({}));
     both.functions.provide(Arc::new(engine(|_, _| (vec![], Failure::Busy("no slot".into()).into()))));
     both.run(0);
-    let sent = both.functions.sent().len();
-    both.functions.reconcile().unwrap();
-    assert_eq!(both.functions.sent().len(), sent);
     both.functions.provide(Arc::new(engine(|_, _| (vec![], responded("{}")))));
-    both.run(3);
-    assert_eq!(both.functions.call(BacklogRequest::default().name("hello".into())).unwrap().events, 0);
+    both.functions.reconcile().unwrap();
+    for (seconds, waiting) in [(0, 1), (3, 0)] {
+        both.run(seconds);
+        assert_eq!(both.functions.call(BacklogRequest::default().name("hello".into())).unwrap().events, waiting);
+    }
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 /// How many bytes at the start are examined.
 const SNIFFED_BYTES: usize = 8192;
-/// The text types, by file extension.
-const TEXTS: &[(&str, &str)] = &[
+/// The types that a file extension stands for.
+const TYPES: &[(&str, &str)] = &[
     ("css", "text/css"),
     ("csv", "text/csv"),
     ("htm", "text/html"),
@@ -11,11 +11,17 @@ const TEXTS: &[(&str, &str)] = &[
     ("ics", "text/calendar"),
     ("js", "text/javascript"),
     ("json", "application/json"),
+    ("map", "application/json"),
     ("md", "text/markdown"),
     ("mjs", "text/javascript"),
     ("svg", "image/svg+xml"),
+    ("ttf", "font/ttf"),
     ("txt", "text/plain"),
     ("vtt", "text/vtt"),
+    ("wasm", "application/wasm"),
+    ("webmanifest", "application/manifest+json"),
+    ("woff", "font/woff"),
+    ("woff2", "font/woff2"),
     ("xml", "application/xml"),
 ];
 
@@ -28,10 +34,15 @@ pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
         return known.map_or("application/octet-stream", |kind| kind.mime_type());
     }
     let claimed = claimed.split(';').next().unwrap_or_default().trim();
-    let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
-    let by_claim = TEXTS.iter().find(|(_, known)| known.eq_ignore_ascii_case(claimed));
-    let by_name = TEXTS.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
-    by_claim.or(by_name).map_or("text/plain", |(_, known)| known)
+    let by_claim = TYPES.iter().map(|(_, known)| *known).find(|known| known.eq_ignore_ascii_case(claimed));
+    let is_of_text = |known: &&str| !known.starts_with("font/") && *known != "application/wasm";
+    by_claim.into_iter().chain(by_name(name)).find(is_of_text).unwrap_or("text/plain")
+}
+
+/// Returns the media type that a file's extension stands for, if it is one that browsers require exactly.
+pub fn by_name(name: &str) -> Option<&'static str> {
+    let (_, extension) = name.rsplit_once('.')?;
+    TYPES.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension)).map(|(_, known)| *known)
 }
 
 /// Returns whether `head` has no unusual control characters. Those are the same in UTF-8 and the legacy encodings.

@@ -113,7 +113,8 @@ pub fn without_top_folder(files: Files) -> Files {
 /// Removes and parses the TOML file `name`, if it exists.
 pub fn take_manifest<T: DeserializeOwned>(files: &mut Files, name: &str) -> Result<Option<T>> {
     let Some(content) = files.remove(name) else { return Ok(None) };
-    let parsed = toml::from_str(&charset::decode(&content, None));
+    let text = charset::read_from(&content[..]).map_err(|why| BAD_ARCHIVE.because(format!("{name}: {why}")))?;
+    let parsed = toml::from_str(&text);
     parsed.map(Some).map_err(|why| BAD_ARCHIVE.because(format!("{name}: {:.500}", why.message())))
 }
 

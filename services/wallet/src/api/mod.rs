@@ -22,13 +22,14 @@ endpoints! { wallet [BuiltIn, InPackages]:
     [Grantable, NeverEmpty("id")] Query Read(ReadRequest) -> ReadResponse, key id or "default";
     [Grantable, NeverEmpty("id")] Query Balance(BalanceRequest) -> BalanceResponse, key id or "default";
     [Grantable, SpendsMoney, NeverEmpty("id")] Command Credit(CreditRequest) -> CreditResponse, key id or "default";
-    [Grantable, SpendsMoney, NeverEmpty("id")] Command Debit(DebitRequest) -> DebitResponse, key id or "default";
+    [Grantable, SpendsMoney, OnlyCharges, NeverEmpty("id")]
+    Command Debit(DebitRequest) -> DebitResponse, key id or "default";
     [Grantable, SpendsMoney] settles Command Transfer(TransferRequest) -> TransferResponse, key from_id;
     [Grantable, NeverEmpty("id"), NeverEmpty("reference")]
     Query Transactions(TransactionsRequest) -> TransactionsResponse, key id or "default";
     [Grantable] Gather List(ListRequest) -> ListResponse, page(accounts: Account, 100..1000);
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    [Grantable, SpendsMoney, NeverEmpty("id")]
+    [Grantable, SpendsMoney, OnlyCharges, NeverEmpty("id")]
     Command Authorize(AuthorizeRequest) -> AuthorizeResponse, key id or "default";
     [Grantable, SpendsMoney, NeverEmpty("id"), NeverEmpty("amount")]
     Command Capture(CaptureRequest) -> CaptureResponse, key id or "default";

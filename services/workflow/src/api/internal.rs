@@ -19,8 +19,8 @@ api_types! {
         pub topic: String,
         /// The position in the topic after which it starts, unless its group has one.
         pub position: u64,
-        /// Whether it has joined its group. In the rows of formats 5 and 6, it has not.
-        pub is_in_group: bool,
+        /// Format 7 noted here that the workflow had joined its group.
+        pub reserved: bool,
         /// The group and the retries for the topic's events.
         pub settings: TriggerSettings,
     }
@@ -55,26 +55,16 @@ api_types! {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]
         pub name: String,
-    }
-
-    /// Starts a job for the new events of the topic.
-    pub struct WakeRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on())]
-        pub name: String,
-        /// The error of the previous job for these events. It is empty unless that job failed.
-        #[schemars(transform = TEXT.on())]
+        /// If this is set, it only logs why a scheduled run was given up.
+        #[schemars(transform = Bound::bytes(0, 32 << 10).on())]
         pub why: String,
     }
 
-    /// Ends the job that has started runs for a topic's events.
-    pub struct AdvanceRequest {
+    /// Subscribes the workflow to its topic again.
+    pub struct RenewRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
     }
 
     /// Starts the run for one scheduled time.
@@ -84,23 +74,5 @@ api_types! {
         pub name: String,
         /// The scheduled time.
         pub time: Rfc3339,
-    }
-
-    /// Starts the runs for the next events of a topic.
-    pub struct ConsumeRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on())]
-        pub name: String,
-        /// The topic.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// Stored jobs have a position in the topic here.
-        #[doc(hidden)]
-        #[serde(skip)]
-        pub reserved_position: u64,
-        /// Stored jobs have a flag here.
-        #[doc(hidden)]
-        #[serde(skip)]
-        pub reserved_flag: bool,
     }
 }

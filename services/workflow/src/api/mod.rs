@@ -41,11 +41,8 @@ endpoints! { workflow [BuiltIn, HostsCode, InPackages, StartsWork, KeepsResults,
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;
     internal Command Tick(TickRequest) -> Done, key name;
-    // Its timers also fire while the account is paused, so that a trigger joins its group before its events expire.
-    internal frees Command Wake(WakeRequest) -> Done, key name;
-    internal Command Advance(AdvanceRequest) -> Done, key name;
+    internal Command Renew(RenewRequest) -> Done, key name;
     internal Handler Fire(FireRequest) -> Done;
-    internal Handler Consume(ConsumeRequest) -> Done;
 }
 
 /// No workflow with this name is deployed.

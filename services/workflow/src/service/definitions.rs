@@ -51,7 +51,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
             name: triggers_of(&change.entity).name,
             schedule: schedule.clone(),
             topic: topic.clone(),
-            position: find_start(cx, topic.as_deref().unwrap_or_default(), &settings.group).await?,
+            position: find_start(cx, topic.as_deref().unwrap_or_default()).await?,
             settings: Some(settings).filter(|settings| *settings != old.settings),
         });
     }
@@ -68,16 +68,10 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     Ok(DeployResponse { workflows })
 }
 
-/// Returns the end of the topic, or the position of the workflow that `group` names if that has not joined its group yet.
-async fn find_start(cx: &Cx, topic: &str, group: &str) -> Result<u64> {
+/// Returns the end of the topic.
+async fn find_start(cx: &Cx, topic: &str) -> Result<u64> {
     if topic.is_empty() {
         return Ok(0);
-    }
-    if !group.is_empty() {
-        let old = inner::call(cx, ReadTriggersRequest { name: group.into() }).await?;
-        if old.topic == topic && !old.is_in_group {
-            return Ok(old.position);
-        }
     }
     Ok(inner::call(cx, service_event::PlaceRequest { topic: topic.into(), ..Default::default() }).await?.after)
 }

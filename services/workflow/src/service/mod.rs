@@ -3,7 +3,7 @@
 mod definitions;
 pub mod examples;
 mod runs;
-mod subscription;
+pub mod subscription;
 pub mod triggers;
 mod versions;
 
@@ -19,8 +19,8 @@ pub fn service() -> Service {
         .hints(HINTS)
         .audited(|req: DeleteWorkflowRequest| Some(format!("name={}", req.name)))
         .row(&triggers::TRIGGERS)
-        .reconcile(triggers::TRIGGERS.name(), triggers::watch_again)
-        .surveyed(triggers::TRIGGERS.name(), triggers::backlog)
+        .reconcile(triggers::TRIGGERS.name(), subscription::renew_after_loss)
+        .surveyed(triggers::TRIGGERS.name(), subscription::backlog)
         .handler(definitions::deploy)
         .handler(runs::start)
         .handler(runs::signal)
@@ -40,10 +40,10 @@ pub fn service() -> Service {
         .query(triggers::read)
         .command(triggers::set)
         .command(triggers::tick)
-        .command(triggers::wake)
-        .command(triggers::advance)
+        .command(subscription::renew_on_timer)
+        .handler(triggers::receive)
+        .command(triggers::warn)
         .job(triggers::fire)
-        .job(triggers::consume)
         .refuses::<DeployRequest>(&[
             BAD_RUNTIME,
             BAD_SOURCE,

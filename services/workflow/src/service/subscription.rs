@@ -1,51 +1,54 @@
-//! Keeps a workflow in the consumer group of its topic. [`service_event::trigger`] describes the protocol.
-//!
-//! A workflow that format 5 or 6 has stored has its own position. It hands that to its group at the first opportunity.
+//! Keeps a workflow in the consumer group of its topic, and counts the events that wait for it.
 
+use super::triggers::TRIGGERS;
 use crate::api::*;
-use guest::triggers::{EVENTS, is_running};
 use sdk::prelude::*;
-use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
-use service_event::{LagRequest, WORKFLOW_WATCHER};
+use sdk::survey::{Measure, Observation};
+use service_event::trigger::{
+    Consumers, LagRequest, RENEWAL, RENEWED_EVERY, SubscribeRequest, UnsubscribeRequest, Workflows,
+};
 
-/// Returns the name by which the `event` service knows a workflow.
-pub fn consumer(name: &str) -> String {
-    format!("{WORKFLOW_WATCHER}{name}")
+pub fn request(name: &str, triggers: &Triggers) -> SubscribeRequest {
+    let request = SubscribeRequest::default().topic(triggers.topic.clone()).consumer(Workflows::consumer(name));
+    request.settings(triggers.settings.clone()).after(triggers.position)
 }
 
-/// Moves the workflow's own position to its group, if it has one. Returns whether `triggers` has changed.
-pub fn convert(tx: &mut Tx, triggers: &mut Triggers) -> Result<bool> {
-    if triggers.topic.is_empty() || triggers.is_in_group {
-        return Ok(false);
-    }
-    // The group delivers the events of an unfinished batch again, whose runs then exist already.
-    tx.cancel_job(EVENTS)?;
-    triggers.is_in_group = true;
-    let request = request(tx, triggers)?.is_conversion(true);
-    tx.send(request)?.or_parked();
-    Ok(true)
-}
-
+/// Tells the workflow's topic of its present settings.
 pub fn renew(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
-    let request = request(tx, triggers)?;
-    tx.send(request).map(|sent| sent.or_parked())
+    if triggers.topic.is_empty() {
+        return Ok(());
+    }
+    tx.send(request(tx.key(), triggers))?.or_parked();
+    tx.set_timer(RENEWAL, tx.now().plus(RENEWED_EVERY), RenewRequest { name: tx.key().into() })
 }
 
-pub fn end(tx: &mut Tx, triggers: &mut Triggers) -> Result<()> {
-    if std::mem::take(&mut triggers.is_in_group) {
-        let request = UnsubscribeRequest::default().topic(triggers.topic.clone()).consumer(consumer(tx.key()));
-        tx.send(request)?.or_parked();
+pub fn renew_on_timer(tx: &mut Tx, _: RenewRequest) -> Result<Done> {
+    renew(tx, &tx.get_or_default(&TRIGGERS)?).map(|()| Done {})
+}
+
+/// Renews the subscription, unless its timer is due. That timer may be paused, and the events must then wait too.
+pub fn renew_after_loss(tx: &mut Tx) -> Result<Vec<String>> {
+    if tx.timer(RENEWAL)?.is_none_or(|due| due > tx.now()) {
+        renew(tx, &tx.get_or_default(&TRIGGERS)?)?;
     }
-    Ok(())
+    Ok(vec![])
+}
+
+pub fn end(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
+    if triggers.topic.is_empty() {
+        return Ok(());
+    }
+    tx.send(UnsubscribeRequest { topic: triggers.topic.clone(), consumer: Workflows::consumer(tx.key()) })?.or_parked();
+    tx.cancel_timer(RENEWAL)
 }
 
 /// Returns the query that counts the events which wait for a workflow.
 pub fn lag(name: &str, triggers: Triggers) -> LagRequest {
-    let lag = LagRequest::default().topic(triggers.topic).after(triggers.position);
-    if triggers.is_in_group { lag.consumer(consumer(name)) } else { lag }
+    LagRequest { topic: triggers.topic, after: triggers.position, consumer: Workflows::consumer(name) }
 }
 
-fn request(tx: &Tx, triggers: &Triggers) -> Result<SubscribeRequest> {
-    let request = SubscribeRequest::default().topic(triggers.topic.clone()).consumer(consumer(tx.key()));
-    Ok(request.settings(triggers.settings.clone()).after(triggers.position).is_busy(is_running(tx, EVENTS)?))
+/// Counts the events that wait for the workflow, for the node's metrics.
+pub fn backlog(view: &View) -> Result<Option<Observation>> {
+    let Some(triggers) = view.get(&TRIGGERS)?.filter(|triggers| !triggers.topic.is_empty()) else { return Ok(None) };
+    Measure::TriggerBacklog.queried(format!("the workflow {:?}", view.key()), &lag(view.key(), triggers)).map(Some)
 }

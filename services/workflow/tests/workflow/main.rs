@@ -40,6 +40,7 @@ impl Test {
     fn empty() -> Test {
         let (actors, events) = (Sandbox::new(service_actor::service()), Sandbox::new(service_event::service()));
         let (workflows, world) = (Sandbox::new(service()).beside(&actors).beside(&events), World::default());
+        let events = events.beside(&workflows);
         for sandbox in [&workflows, &actors] {
             sandbox.provide(Arc::new(SharedEngine(Arc::new(world.clone()))));
             sandbox.provide(Arc::new(SharedGateway(Arc::new(world.clone()))));

@@ -1,10 +1,8 @@
 //! Tests of runs that are started by a schedule or by the events of a topic.
 
 use super::*;
-use sdk::Read;
-use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
+use service_event::trigger::{SubscribeRequest, UnsubscribeRequest, Warn, Workflows};
 use service_event::{DeadLettersRequest, PublishRequest, ReadRequest};
-use service_workflow::internals::triggers::TRIGGERS;
 
 fn ids(test: &Test) -> Vec<String> {
     test.workflows.call(ListRequest::default()).unwrap().runs.into_iter().map(|run| run.id).collect()
@@ -32,11 +30,14 @@ fn exchange(test: &Test, seen: &mut (usize, usize)) {
             match message.endpoint.as_str() {
                 "event.subscribe" => deliver::<SubscribeRequest>(&test.events, message.request),
                 "event.unsubscribe" => deliver::<UnsubscribeRequest>(&test.events, message.request),
+                "actor.append" => deliver::<service_actor::AppendRequest>(&test.actors, message.request),
                 other => panic!("the workflow has sent {other}"),
             }
+            test.events.advance(Duration::ZERO);
+            test.advance(Duration::ZERO);
         } else if let Some(message) = test.events.sent().get(seen.1).cloned() {
             seen.1 += 1;
-            deliver::<WakeRequest>(&test.workflows, message.request);
+            deliver::<Warn<Workflows>>(&test.workflows, message.request);
             test.advance(Duration::ZERO);
         } else {
             return;
@@ -60,13 +61,15 @@ fn a_schedule_starts_one_run_for_each_scheduled_time_and_keeps_its_timing_across
 #[test]
 fn events_that_expired_before_they_started_a_run_are_logged() {
     let test = subscribed();
-    exchange(&test, &mut (0, 0));
-    // The messages that would wake the workflow are lost.
+    // The workflow has handed its position over in a migration, and its timers are paused.
+    let subscription: SubscribeRequest = serde_json::from_value(test.workflows.sent().remove(0).request).unwrap();
+    test.events.call(subscription.is_conversion(true)).unwrap();
     for _ in 0..2 {
         publish(&test, "late".into());
         test.events.advance(4 * DAY);
     }
     test.advance(3600 * SECOND);
+    exchange(&test, &mut (1, 0));
     let log = test.workflows.call(LogsRequest::default().name(NAME.into())).unwrap().logs;
     assert_eq!((ids(&test).len(), log.matches("before they were").count()), (1, 1), "{log}");
 }
@@ -108,10 +111,10 @@ fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
         let (test, mut seen) = (Test::empty(), (0, 0));
         publish(&test, "earlier".into());
         test.workflows.call(deploy(json!([[step("a", &[])]])).topic(Some("orders".into()))).unwrap();
-        exchange(&test, &mut seen);
         let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text| publish(&test, text));
-        test.workflows.lose_node_after(calls);
+        test.events.lose_node_after(calls);
         exchange(&test, &mut seen);
+        test.events.advance(10 * SECOND);
         test.advance(10 * SECOND);
         exchange(&test, &mut seen);
         let (mut runs, mut expected) = (ids(&test), [&events[0], &events[2]].map(|id| format!("event-{id}")));
@@ -131,28 +134,18 @@ fn a_workflow_watches_its_topic_again_after_a_loss() {
     assert_eq!(watches(), 1);
     test.workflows.reconcile().unwrap();
     assert_eq!(watches(), 2);
-
-    // The timer of a retry may be paused, so an audit must not start the delivery.
-    let wake = WakeRequest::default().name(NAME.into()).why("the topic was unreachable".into());
-    test.workflows.call(wake).unwrap();
-    test.workflows.reconcile().unwrap();
-    assert_eq!(watches(), 2);
 }
 
 #[test]
-fn each_event_starts_one_run_despite_a_conversion_a_node_loss_and_a_rename() {
+fn each_event_starts_one_run_despite_a_node_loss_and_a_rename() {
     for calls in 0..24 {
         let test = subscribed();
-        // The workflow has its own position, as formats 5 and 6 stored it, and the topic knows nothing of it.
-        let mut seen = (test.workflows.sent().len(), 0);
-        let leave_group = |tx: &mut sdk::Tx| tx.put(&TRIGGERS, &tx.get_or_default(&TRIGGERS)?.is_in_group(false));
-        test.workflows.change(NAME, leave_group).unwrap();
+        let mut seen = (0, 0);
         let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text: String| {
             let message = serde_json::from_value(json!({ "text": text, "stages": [] })).unwrap();
             test.events.call(PublishRequest { topic: "orders".into(), message, ..Default::default() }).unwrap().id
         });
-        test.workflows.call(WakeRequest::default().name(NAME.into())).unwrap();
-        test.workflows.lose_node_after(calls);
+        test.events.lose_node_after(calls);
         exchange(&test, &mut seen);
         let renamed = deploy(json!([])).source("two".into()).name("b".into()).topic(Some("orders".into()));
         test.workflows.call(renamed.group(Some(NAME.into()))).unwrap();

@@ -183,7 +183,7 @@ fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
 
 /// Extends the request ids of a failed attempt for a month, and for the time that the run may take to fail. A failed
 /// run renews them. Returns until when the step can be repeated.
-pub(super) async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
+async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
     let now = cx.node_context().now();
     if step.is_too_old(now) {
         return None;
@@ -191,10 +191,19 @@ pub(super) async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &
     let context =
         Context { request_id: Invoker::Trigger.request_id(&invocation_id(journal, req)), ..Context::default() };
     let invocation = Retriable::<Steps>::new(cx, &load::label(split(&req.entity).0), &context);
-    invocation
-        .retain(KEPT_BY_DEFAULT + Invoker::Trigger.retention())
-        .await
-        .then(|| now.plus(KEPT_BY_DEFAULT + REPEATABLE_FOR))
+    invocation.retain(KEPT_BY_DEFAULT + Invoker::Trigger.retention()).await.then(|| repeatable_until(now))
+}
+
+/// Returns until when a step can be repeated if its request ids were extended at this time.
+pub(super) fn repeatable_until(extended: Time) -> Time {
+    extended.plus(KEPT_BY_DEFAULT + REPEATABLE_FOR)
+}
+
+/// Returns the service and the entity that store the journal of a step's attempts.
+pub(super) fn journal_of(entity: &str, journal: &Journal, step: &StoredStep) -> (String, String) {
+    let last = RunStepRequest::default().id(step.attempt.clone()).step(step.name.clone());
+    let stored_in = guest::replies::entity_of(&load::label(split(entity).0), &invocation_id(journal, &last));
+    (<Steps as guest::replies::GuestService>::NAME.into(), stored_in)
 }
 
 fn end_span(span: trace::Span<'_>, report: &Result<Report>, lines: &[(String, String)]) {

@@ -11,7 +11,7 @@
 //! When the last consumer leaves, its unfinished events are *abandoned*: they become dead letters. Those beyond the
 //! size limit stay in the topic, until there is room or a consumer resumes.
 
-use super::delivery::head;
+use super::attempts::head;
 use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
 use crate::service::delays::DELAYS;
@@ -20,18 +20,13 @@ use crate::service::positions::JUMPS;
 use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
 use crate::service::settings::Policy;
 use crate::service::unhandled::{BATCH_EVENTS, Cause, Stop, UNHANDLED};
-use crate::service::{log, names, watch};
+use crate::service::{log, names};
 use crate::trigger::{SubscribeRequest, UnsubscribeRequest};
 use sdk::prelude::*;
-use std::time::Duration;
 
-/// How long a consumer waits for its predecessor. It is above the greatest time limit of a function.
-const HANDOVER_MAX: Duration = Duration::from_secs(16 * 60);
-/// The job of a consumer that has left is cancelled, and stops within this time.
-const STOPS_WITHIN: Duration = Duration::from_secs(8);
 const SKIPPED_RANGES_MAX: usize = 64;
 
-pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse> {
+pub fn subscribe(tx: &mut Tx, req: SubscribeRequest) -> Result<LeaveResponse> {
     let group = names::of_trigger(&req.settings.group_of(&req.consumer));
     let earlier = tx.get_at(&SUBSCRIBERS, &req.consumer)?;
     if earlier.as_ref() != Some(&group) {
@@ -50,31 +45,16 @@ pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse
     if start > change.work.log.next || has_moved {
         start = change.work.log.next;
     }
-    if !std::mem::take(&mut req.is_busy) {
-        change.end_handover(|handover| handover.consumer == req.consumer);
-    }
     change.join(&req, start)?;
-    change.work.drop_missing()?;
-    let (trigger, work) = (&change.trigger, &mut change.work);
-    if trigger.delivers_to(&req.consumer) && (work.queue.waiting == 0 || trigger.orders_by_key()) {
-        work.read_past_blocked()?;
-        let has_events = head(work.tx, &group, &work.progress, &work.log)?.is_some();
-        watch::wake_or_register(work.tx, watch::watcher_of(&req.consumer), has_events)?;
-    }
     change.end()
 }
 
 pub fn unsubscribe(tx: &mut Tx, req: UnsubscribeRequest) -> Result<LeaveResponse> {
     let Some(group) = tx.get_at(&SUBSCRIBERS, &req.consumer)? else { return Ok(LeaveResponse {}) };
     tx.delete_at(&SUBSCRIBERS, &req.consumer)?;
-    watch::unregister(tx, &watch::watcher_of(&req.consumer))?;
-    let stopped = tx.now().plus(STOPS_WITHIN);
     let mut change = TriggerTx::on(tx, &req.topic, &group)?;
     if change.trigger.active() == Some(&req.consumer) {
         change.begin_handover()?;
-    }
-    if let Some(handover) = change.trigger.handover.as_mut().filter(|handover| handover.consumer == req.consumer) {
-        handover.until = handover.until.min(Some(stopped));
     }
     change.trigger.consumers.retain(|member| member.consumer != req.consumer);
     if change.trigger.consumers.is_empty() {
@@ -98,9 +78,9 @@ pub(super) fn replace(tx: &mut Tx, topic: &str, old: &String, new: &String) -> R
     Ok(())
 }
 
-/// Continues the pending work of a group, and ends a handover whose time has passed.
+/// Continues the pending work of a group.
 pub fn proceed(tx: &mut Tx, req: ProceedRequest) -> Result<LeaveResponse> {
-    let (now, may_delete) = (tx.now(), log::after_grace(tx)?.is_none());
+    let may_delete = log::after_grace(tx)?.is_none();
     let mut change = TriggerTx::on(tx, &req.topic, &req.group)?;
     if !change.work.exists() {
         return Ok(LeaveResponse {});
@@ -116,7 +96,6 @@ pub fn proceed(tx: &mut Tx, req: ProceedRequest) -> Result<LeaveResponse> {
         }
         change.forget_later()?;
     }
-    change.end_handover(|handover| handover.until <= Some(now));
     change.end()
 }
 
@@ -160,7 +139,7 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             _ => {}
         }
         let has_new_code = place.is_none_or(|place| self.trigger.consumers[place].version != req.version);
-        let member = SubscribeRequest { after: 0, is_conversion: false, failures: 0, ..req.clone() };
+        let member = SubscribeRequest { after: 0, failures: 0, ..req.clone() };
         match place {
             Some(place) => self.trigger.consumers[place] = member,
             // It was deployed before the others, although it joins after them.
@@ -256,30 +235,19 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         }
     }
 
-    /// Lets the active consumer finish the event that it may be handling, before another consumer gets events.
+    /// Notes the event that the active consumer may be handling, which its successor gets if no result is reported.
     fn begin_handover(&mut self) -> Result<()> {
         let work = &mut self.work;
-        // This wakes the successor.
-        work.progress.freed += 1;
-        let consumer = self.trigger.active().unwrap_or_default().to_string();
-        if self.trigger.delivers_to(&consumer)
-            && (work.queue.waiting == 0 || self.trigger.orders_by_key())
+        // A consumer that was just migrated may have been interrupted too.
+        if let Some(member) = self.trigger.consumers.last().filter(|_| self.trigger.pending.is_none())
+            && (work.queue.waiting == 0 || member.outlasts_outages())
             && let Some((open, _)) = head(work.tx, &work.group, &work.progress, &work.log)?
         {
-            watch::wake(work.tx, watch::watcher_of(&consumer))?;
             let origin = origin_of(work.tx, &work.group, open.seq)?;
             work.protect_interrupted(&open, &origin)?;
-            let until = Some(work.tx.now().plus(HANDOVER_MAX));
-            self.trigger.handover = Some(Handover { consumer, seq: open.seq, until });
+            self.trigger.handover = Some(Handover { consumer: member.consumer.clone(), seq: open.seq, reserved: None });
         }
         Ok(())
-    }
-
-    fn end_handover(&mut self, is_over: impl Fn(&Handover) -> bool) {
-        if let Some(handover) = self.trigger.handover.as_mut().filter(|it| it.until.is_some() && is_over(it)) {
-            handover.until = None;
-            self.work.progress.freed += 1;
-        }
     }
 
     /// Abandons a batch of events, and returns whether another can follow at once.
@@ -321,9 +289,10 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
     }
 
     pub fn end(mut self) -> Result<LeaveResponse> {
-        let mut due = self.trigger.handover.as_ref().and_then(|handover| handover.until);
         if let Some(pending) = self.trigger.pending {
             let has_more = match pending {
+                // A dead letter could be replayed while its attempt is still running.
+                Pending::AbandonBefore(_) if self.work.is_trigger_running()? => false,
                 Pending::AbandonBefore(end) => self.abandon(end)?,
                 Pending::ResumeFrom(from) => self.resume(from)?,
                 Pending::EndBackOffs => {
@@ -331,11 +300,9 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
                     self.trigger.pending.is_some()
                 }
             };
-            due = has_more.then(|| self.work.tx.now()).or(due);
-            self.work.progress.freed += u64::from(self.trigger.pending.is_none());
-        }
-        if let Some(due) = due {
-            self.work.proceed_at(due)?;
+            if has_more {
+                self.work.proceed_at(self.work.tx.now())?;
+            }
         }
         if let Some(active) = self.trigger.consumers.last() {
             self.work.queue.policy = Some(Policy::of_trigger(active));
@@ -343,6 +310,8 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         if self.trigger != self.stored {
             self.work.tx.put_at(&TRIGGERS, &self.work.group, &self.trigger)?;
         }
+        self.work.set_targeted(self.trigger.active().is_some())?;
+        self.work.wake_trigger()?;
         self.work.end().map(|_| LeaveResponse {})
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! Back-off, dead letters and replay work as in any group. A trigger handles one event at a time, and an event that
 //! waits for a retry blocks its [line](super::lines), or for a workflow all others. No event is *held*, because the
-//! consumer's job already has a lease.
+//! group has only one [job](super::delivery).
 
-pub mod delivery;
+pub mod attempts;
 pub mod leftovers;
 pub mod loops;
 pub mod members;
@@ -12,7 +12,6 @@ pub mod reservations;
 pub mod transfer;
 
 use super::groups::GroupTx;
-use super::watch;
 use crate::api::ProceedRequest;
 use crate::trigger::SubscribeRequest;
 use sdk::prelude::*;
@@ -63,8 +62,8 @@ enum Pending {
 struct Handover {
     consumer: String,
     seq: u64,
-    /// Its successor waits until it reports that it is idle, or until this time.
-    until: Option<Time>,
+    /// Unused. Stored rows have a time here.
+    reserved: Option<Time>,
 }
 
 impl Trigger {
@@ -77,19 +76,15 @@ impl Trigger {
         self.consumers.last().map(|member| member.consumer.as_str())
     }
 
-    /// Returns whether events may overtake those of other keys that wait for a retry.
-    fn orders_by_key(&self) -> bool {
-        self.consumers.last().is_some_and(SubscribeRequest::outlasts_outages)
-    }
-
     /// Returns whether events are retried for a day although the consumer has not asked for it.
     pub fn has_long_default(&self) -> bool {
         self.consumers.last().is_some_and(|member| member.outlasts_outages() && member.settings.max_attempts == 0)
     }
 
-    fn delivers_to(&self, consumer: &str) -> bool {
-        let is_handed_over = self.handover.as_ref().is_none_or(|handover| handover.until.is_none());
-        self.active() == Some(consumer) && self.pending.is_none() && is_handed_over
+    /// Returns the consumer that may get an event now, while this many wait for a retry.
+    fn receiver(&self, waiting: u64) -> Option<&SubscribeRequest> {
+        let may_overtake = |member: &SubscribeRequest| waiting == 0 || member.outlasts_outages();
+        self.consumers.last().filter(|member| self.pending.is_none() && !member.is_conversion && may_overtake(member))
     }
 
     /// Returns whether the group has no consumer, but collects events for the next one.
@@ -120,10 +115,5 @@ impl GroupTx<'_, '_> {
 
     fn proceed_request(&self) -> ProceedRequest {
         ProceedRequest::default().topic(self.topic.clone()).group(self.group.clone())
-    }
-
-    pub fn wake_trigger(&mut self) -> Result<()> {
-        let trigger = Trigger::read(self.tx, &self.group)?;
-        trigger.active().map_or(Ok(()), |consumer| watch::wake(self.tx, watch::watcher_of(consumer)))
     }
 }

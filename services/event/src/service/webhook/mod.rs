@@ -1,20 +1,19 @@
-//! Delivery of a group's events to a webhook.
+//! Webhooks, which are one kind of [target](super::delivery).
 //!
 //! A webhook has one *slot* for each request that may be in flight. To its group, a slot is a consumer that holds one
-//! event, so keys, back-off and dead letters work as they do for any consumer. A durable job posts the event and
-//! reports the result. If that report never comes, the event's deadline fails the attempt.
+//! event, so keys, back-off and dead letters work as they do for any consumer. If the slot's job never reports a
+//! result, the event's deadline fails the attempt.
 
 pub mod request;
 
-pub use request::{post, sign};
-
+use super::delivery::{self, TARGETED};
 use super::groups::GroupTx;
-use super::log;
 use super::retry::{Failure, NextAttempt};
 use super::settings::Webhook;
+use super::{log, names};
 use crate::api::*;
+use crate::delivery::{Attempt, Report};
 use data_encoding::BASE64;
-use sdk::Retry;
 use sdk::fetch::Url;
 use sdk::prelude::*;
 use std::time::Duration;
@@ -23,29 +22,20 @@ const WEBHOOKS_MAX: usize = 16;
 const CONCURRENCY_DEFAULT: u32 = 4;
 /// The time limit of one attempt in seconds, including any restarts of its job on other nodes.
 const ACK_WAIT: u32 = 300;
-/// The waits before retrying a job that failed within the cluster. A failed HTTP request is a normal result, which
-/// [`posted`] handles.
-const JOB_WAITS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(30)];
 const SECRET_PREFIX: &str = "whsec_";
 /// How long requests are still signed with a secret after it has been replaced.
 const OVERLAP: Duration = Duration::from_secs(86_400);
 
-/// The names of the groups that have a webhook.
-pub static HOOKED: Row<Vec<String>> = Row::new("hooked");
-
 pub fn set(tx: &mut Tx, req: SetWebhookRequest) -> Result<SetWebhookResponse> {
     Url::parse(&req.url).map_err(|why| BAD_WEBHOOK.because(format!("url: {why}")))?;
-    let mut hooked = tx.get_or_default(&HOOKED)?;
-    if !hooked.contains(&req.group) {
-        if hooked.len() >= WEBHOOKS_MAX {
-            return Err(TOO_MANY_WEBHOOKS.because(format!("a topic can have at most {WEBHOOKS_MAX} webhooks")));
-        }
-        hooked.push(req.group.clone());
-        tx.put(&HOOKED, &hooked)?;
+    let targeted = tx.get_or_default(&TARGETED)?;
+    if targeted.iter().filter(|group| **group != req.group && !names::is_trigger(group)).count() >= WEBHOOKS_MAX {
+        return Err(TOO_MANY_WEBHOOKS.because(format!("a topic can have at most {WEBHOOKS_MAX} webhooks")));
     }
     log::create(tx)?;
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     work.need_no_consumers()?;
+    work.set_targeted(true)?;
     work.start_at(req.offset.unwrap_or_default(), "", false)?;
     let (old, label) = (work.queue.webhook.take(), seal_label(&req.group));
     let old_key = old.as_ref().map(|old| work.tx.open(&label, &old.key)).transpose()?;
@@ -88,71 +78,45 @@ pub fn delete(tx: &mut Tx, req: DeleteWebhookRequest) -> Result<DeleteResponse> 
     Ok(DeleteResponse {})
 }
 
-/// Makes the topic's webhooks look for new events. Timers do the work, so that publishing stays cheap.
-/// Returns whether it has any.
-pub fn wake_all(tx: &mut Tx) -> Result<bool> {
-    let Some(hooked) = tx.get(&HOOKED)? else { return Ok(false) };
-    hooked.into_iter().try_for_each(|group| wake(tx, group)).map(|()| true)
-}
-
-fn wake(tx: &mut Tx, group: String) -> Result<()> {
-    let (topic, timer) = (tx.key().to_string(), format!("dispatch/{group}"));
-    if tx.timer(&timer)?.is_some() {
-        return Ok(());
-    }
-    tx.set_timer(&timer, tx.now(), DispatchRequest { topic, group })
-}
-
-pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {
-    GroupTx::on(tx, &req.topic, &req.group)?.map(GroupTx::end).transpose()?;
-    Ok(LeaveResponse {})
-}
-
-pub fn posted(tx: &mut Tx, req: PostedRequest) -> Result<LeaveResponse> {
-    let PostedRequest { topic, post, is_done, why, retry_after } = req;
-    let name = job_name(&post);
-    // The runtime sends this request when the job has failed permanently. Cancel the job, or the runtime would keep it
-    // for ever.
-    if tx.fired().is_some() && matches!(tx.job(&name)?, Some(sdk::JobState::Failed(_))) {
-        tx.cancel_job(&name)?;
-    }
-    let Some(mut work) = GroupTx::on(tx, &topic, &post.group)? else { return Ok(LeaveResponse {}) };
-    match work.find(&post.member, post.seq)?.filter(|open| open.attempt() == post.attempt) {
-        Some(open) if is_done => work.finish(&post.member, &open)?,
-        Some(open) => {
-            let next = NextAttempt::NotWithin(Duration::from_secs(retry_after.into()));
-            work.failed(&post.member, open, Failure { reason: FailureReason::WebhookFailed, detail: &why, next })?;
-        }
-        None => {}
-    }
-    work.end()?;
-    Ok(LeaveResponse {})
-}
-
 impl GroupTx<'_, '_> {
-    /// Gives an event to each idle slot of the group's webhook, if it has one, and starts posting them.
-    pub fn dispatch(&mut self) -> Result<()> {
-        let concurrency = self.queue.webhook.as_ref().map_or(0, |webhook| webhook.concurrency);
+    /// Gives an event to each idle slot of the group's webhook, if it has one. Returns the slots that hold an event.
+    pub fn fill_slots(&mut self) -> Result<Vec<String>> {
+        let Some(concurrency) = self.queue.webhook.as_ref().map(|webhook| webhook.concurrency) else {
+            return Ok(vec![]);
+        };
+        let (mut filled, mut has_events) = (vec![], true);
         for member in (0..concurrency).map(slot) {
+            if has_events && self.held(&member)?.open.is_empty() {
+                has_events = self.fill(&member)?;
+            }
             if !self.held(&member)?.open.is_empty() {
-                continue;
+                filled.push(member);
             }
-            let free = self.progress.free;
-            let given = self.deliver(&member, ACK_WAIT, 1)?;
-            if given.events.is_empty() && self.progress.free < free {
-                // The delivery found only events that the topic has already deleted. More events may follow them, so
-                // try again.
-                return wake(self.tx, self.group.clone());
-            }
-            let ([event], [seq], [attempt]) = (&given.events[..], &given.seqs[..], &given.attempts[..]) else { break };
-            let (topic, group) = (self.topic.clone(), self.group.clone());
-            let post =
-                PostRequest { topic: topic.clone(), group, member, seq: *seq, attempt: *attempt, gap: event.gap };
-            let failed = PostedRequest { topic, post: post.clone(), ..Default::default() };
-            let (cause, name) = (super::causes::of(&*self.tx, &event.id)?, job_name(&post));
-            sdk::trace::with(cause, || self.tx.start(&name, post, Retry::after(&JOB_WAITS))?.if_failed(failed))?;
         }
-        Ok(())
+        Ok(filled)
+    }
+
+    /// Gives an event to an idle slot, and returns whether there was one.
+    fn fill(&mut self, member: &str) -> Result<bool> {
+        let free = self.progress.free;
+        let given = self.deliver(member, ACK_WAIT, 1)?;
+        // The gap stays until a request has reported it.
+        self.progress.gap |= given.events.iter().any(|event| event.gap);
+        if given.events.is_empty() && self.progress.free < free {
+            // It has found only events that the topic has already deleted. More events may follow them.
+            delivery::wake(self.tx, self.group.clone())?;
+        }
+        Ok(!given.events.is_empty())
+    }
+
+    /// Records the result of a request, unless its attempt has passed its deadline.
+    pub fn settle_post(&mut self, member: &str, attempt: &Attempt, report: Report) -> Result<()> {
+        let Some(open) = self.find(member, attempt.seq)?.filter(|open| open.attempt() == attempt.number) else {
+            return Ok(());
+        };
+        let Some(detail) = &report.error else { return self.finish(member, &open) };
+        let next = NextAttempt::NotWithin(Duration::from_secs(report.retry_after.into()));
+        self.failed(member, open, Failure { reason: FailureReason::WebhookFailed, detail, next })
     }
 
     /// Removes the group's webhook, if it has one, and frees the events in its slots.
@@ -163,18 +127,12 @@ impl GroupTx<'_, '_> {
         for member in (0..WEBHOOK_CONCURRENCY_MAX).map(slot) {
             self.held(&member)?.open.clone().into_iter().try_for_each(|open| self.free(&member, open))?;
         }
-        let mut hooked = self.tx.get_or_default(&HOOKED)?;
-        hooked.retain(|group| *group != self.group);
-        if hooked.is_empty() { self.tx.delete(&HOOKED) } else { self.tx.put(&HOOKED, &hooked) }
+        self.set_targeted(false)
     }
 }
 
 fn slot(number: u32) -> String {
     format!("~webhook{number}")
-}
-
-fn job_name(post: &PostRequest) -> String {
-    format!("post/{}/{}/{}", post.seq, post.attempt, post.group)
 }
 
 fn seal_label(group: &str) -> String {

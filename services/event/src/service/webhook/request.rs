@@ -1,11 +1,11 @@
-//! The HTTP request to a webhook, in the form of the Standard Webhooks specification, and the job that sends it.
+//! The HTTP request to a webhook, in the form of the Standard Webhooks specification.
 
 use super::seal_label;
-use crate::api::*;
-use crate::service::groups::HELD;
+use crate::delivery::{Attempt, Post, Report, Slot};
+use crate::service::groups::{GROUPS, HELD};
 use crate::service::retry::read_event;
 use crate::service::settings::QUEUES;
-use crate::service::upgrades;
+use crate::service::{causes, upgrades};
 use data_encoding::BASE64;
 use hmac::{Hmac, Mac};
 use sdk::fetch::{Fetch, FetchOptions, Fetched, OUTBOUND_BUSY, Redirects, Url};
@@ -21,15 +21,16 @@ const RETRY_AFTER_SECS_MAX: u64 = 86_400;
 /// client disconnects.
 const DRAINED_BYTES_MAX: usize = 64 << 10;
 
-/// Builds and signs a webhook request. This is a query of the topic, so that the signing key never leaves the entity
-/// that stores it.
-pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
-    let PostRequest { topic, group, member, seq, attempt, gap } = req.post;
-    let held = view.get_at(&HELD, &(group.clone(), member))?.unwrap_or_default();
-    let is_current = held.open.iter().any(|open| (open.seq, open.attempt()) == (seq, attempt));
-    let webhook = view.get_at(&QUEUES, &group)?.and_then(|queue| queue.webhook).filter(|_| is_current);
-    let (Some(webhook), Some(event)) = (webhook, read_event(view, &group, seq)?) else {
-        return Ok(SignResponse::default());
+/// Builds and signs the request for the event that a slot holds. This is part of a query of the topic, so that the signing
+/// key never leaves the entity that stores it.
+pub fn next(view: &View, topic: &str, Slot { group, name }: &Slot) -> Result<Option<Post>> {
+    let held = view.get_at(&HELD, &(group.clone(), name.clone()))?.unwrap_or_default();
+    let webhook = view.get_at(&QUEUES, group)?.and_then(|queue| queue.webhook);
+    let (Some(open), Some(webhook)) = (held.open.first(), webhook) else { return Ok(None) };
+    let gap = view.get_at(&GROUPS, group)?.is_some_and(|progress| progress.gap);
+    let attempt = Attempt { seq: open.seq, id: show_id(open.id), number: open.attempt(), gap };
+    let Some(event) = read_event(view, group, open.seq)? else {
+        return Ok(Some(Post { attempt: attempt.gap(false), ..Post::default() }));
     };
     let event = event.public();
     let message = upgrades::current(view, event.at, event.message)?;
@@ -39,17 +40,18 @@ pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
     let previous = webhook.previous.filter(|(_, until)| view.now() < *until).map(|(key, _)| key);
     let mut signatures = vec![];
     for key in [webhook.key].into_iter().chain(previous) {
-        signatures.push(signature(&view.open(&seal_label(&group), &key)?, &id, &timestamp, &body));
+        signatures.push(signature(&view.open(&seal_label(group), &key)?, &id, &timestamp, &body));
     }
     let headers = [
         ("content-type", "application/json".into()),
         ("webhook-id", id),
         ("webhook-timestamp", timestamp),
         ("webhook-signature", signatures.join(" ")),
-        ("x-commons-attempt", attempt.to_string()),
+        ("x-commons-attempt", attempt.number.to_string()),
     ];
     let headers = headers.into_iter().chain(gap.then(|| ("x-commons-gap", "true".into())));
-    Ok(SignResponse { url: webhook.url, headers: headers.map(|(name, value)| (name.into(), value)).collect(), body })
+    let headers = headers.map(|(name, value)| (name.into(), value)).collect();
+    Ok(Some(Post { cause: causes::saved(view, &attempt.id)?, attempt, url: webhook.url, headers, body }))
 }
 
 pub fn signature(key: &[u8], id: &str, timestamp: &str, body: &str) -> String {
@@ -58,35 +60,25 @@ pub fn signature(key: &[u8], id: &str, timestamp: &str, body: &str) -> String {
     format!("v1,{}", BASE64.encode(&mac.finalize().into_bytes()))
 }
 
-/// Posts an event and reports the result. If the job is interrupted, it posts the event again.
-pub async fn post(job: Job, post: PostRequest) -> Result<()> {
-    // Each run of the job can have a different result, so each run uses its own request ids.
-    let cx = job.under(&format!(" post {} {}", job.id(), job.attempt()));
-    let signed = cx.call(SignRequest { topic: post.topic.clone(), post: post.clone() }).await?;
-    let mut result = PostedRequest { topic: post.topic.clone(), post, ..Default::default() };
-    if signed.url.is_empty() {
-        // An empty URL means that the event was deleted or that the attempt is over. In the second case this result is
-        // ignored.
-        result.why = "the event was deleted".into();
-        return cx.call(result).await.map(drop);
+/// Makes the request. It fails only if this node is overloaded, which must not count as an attempt.
+pub async fn send(cx: &Cx, post: Post) -> Result<Report> {
+    if post.url.is_empty() {
+        return Ok(Report::failure("the event was deleted".into()));
     }
-    match send(&cx, signed).await {
-        Ok(reply) if reply.is_success() => result.is_done = true,
+    match trace::within(trace::parse(&post.cause), Box::pin(fetch(cx, post))).await {
+        Ok(reply) if reply.is_success() => Ok(Report::default()),
         Ok(reply) => {
-            result.why = format!("the webhook answered {}", reply.status);
             let seconds = reply.header("retry-after").and_then(|value| value.trim().parse::<u64>().ok());
-            result.retry_after = seconds.unwrap_or(0).min(RETRY_AFTER_SECS_MAX) as u32;
+            let retry_after = seconds.unwrap_or(0).min(RETRY_AFTER_SECS_MAX) as u32;
+            Ok(Report::failure(format!("the webhook answered {}", reply.status)).retry_after(retry_after))
         }
-        // An overload of this node must not count as a failed delivery attempt.
-        Err(error) if error.is(&OUTBOUND_BUSY) => return Err(error),
-        Err(error) => result.why = error.detail[..error.detail.floor_char_boundary(DETAIL_BYTES_MAX)].into(),
+        Err(error) if error.is(&OUTBOUND_BUSY) => Err(error),
+        Err(error) => Ok(Report::failure(error.detail)),
     }
-    cx.call(result).await.map(drop)
 }
 
-/// Sends the request and returns the status and headers of the reply, even if reading the body fails.
-async fn send(cx: &Cx, signed: SignResponse) -> Result<Fetched> {
-    let SignResponse { url, headers, body } = signed;
+/// Returns the status and headers of the reply, even if reading the body fails.
+async fn fetch(cx: &Cx, Post { url, headers, body, .. }: Post) -> Result<Fetched> {
     let headers = headers.into_iter().collect();
     let mut fetch = Fetch { headers, timeout: TIMEOUT, max_body: DRAINED_BYTES_MAX, ..Fetch::post(url, body) };
     let name = Url::parse(&fetch.url).map(|url| format!("POST {}", url.authority())).unwrap_or_default();

@@ -3,6 +3,9 @@
 //! The runtime postpones the expiry of the idempotency records under the given ids. A reply can depend on rows that
 //! expire with it, such as a journal, so the record's service has a [`Hook`] that extends those and names further ids.
 
+#[doc(hidden)]
+pub mod scheduler;
+
 use crate::{Result, Service, Time, Tx};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
