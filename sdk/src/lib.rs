@@ -35,6 +35,7 @@ pub mod records;
 mod resources;
 #[doc(hidden)]
 pub mod restore;
+pub mod resume;
 #[doc(hidden)]
 pub mod retain;
 pub mod runtime;

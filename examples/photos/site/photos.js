@@ -89,7 +89,7 @@ async function uploadPhoto(form) {
   const { id: owner, email } = commons.auth.user;
   const isPublic = form.has("public");
   const picture = `${isPublic ? "public" : "private"}/${owner}/${crypto.getRandomValues(new BigUint64Array(1))}`;
-  await commons.image.upload({ name: picture, file: form.get("file"), variants: true, strip_metadata: true });
+  await commons.image.upload({ name: picture, file: form.get("file"), variants: true });
   const [author, title] = [email.split("@")[0], form.get("title")];
   await commons.db.create({ table, record: { owner, author, title, public: isPublic, picture, created: Date.now() } });
 }

@@ -14,6 +14,7 @@ mod tests;
 pub use links::{Links, Site};
 pub use served::Served;
 
+use crate::resume::Check;
 use crate::{Endpoint, Reason, Request, Result, Service};
 use std::sync::Arc;
 
@@ -117,6 +118,8 @@ pub struct PublicRequest {
     pub content: Vec<u8>,
     /// Whether this is the last piece of an upload.
     pub is_last: bool,
+    /// A check of an upload, which the endpoint must answer with [`Tx::check_upload`](crate::Tx::check_upload).
+    pub check: Option<Check>,
     params: Vec<(String, String)>,
 }
 

@@ -59,7 +59,7 @@ fn avatars_of_different_names_are_uploaded_to_different_urls() {
     assert_eq!((sandbox.call(small("a")).unwrap().url, images.row_count()), (String::new(), 0));
     let names = ["a.b", "a.b", "../a", "a.", "a%2E", ".", "", "", &"é".repeat(128), &"é".repeat(127)];
     let made = names.map(|name| sandbox.call(GenerateRequest { upload: true, ..small(name) }).unwrap());
-    assert!(made[0].url.ends_with("/a.b.png"));
+    assert!(made[0].url.ends_with("/a.b.png?v=0"));
     assert!(
         made.iter().all(|made| images.public_get(&made.url).unwrap().content.0 == from_base64(&made.base64).unwrap())
     );

@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use sdk::public::Served;
+use sdk::resume::Check;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
@@ -19,6 +20,7 @@ endpoints! { file [BuiltIn, HoldsReleases("project"), HoldsReleases("file.projec
 
     internal Query Piece(PieceRequest) -> PieceResponse, key project;
     internal frees Command Tidy(TidyRequest) -> DeleteResponse, key project;
+    internal Command CheckUpload(CheckUploadRequest) -> Served, key project;
     internal Query Serve(ServeRequest) -> Served, key project;
 }
 
@@ -126,7 +128,7 @@ pub struct ReadResponse {
     pub file: Record,
     /// True if anyone can fetch the file.
     pub public: bool,
-    /// The permanent URL of a public file. It is empty for a private one.
+    /// The URL of a public file, in which `v` names the version. It is empty for a private file.
     pub url: String,
 }
 
@@ -175,7 +177,7 @@ pub struct SaveRequest {
 /// The file is saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SaveResponse {
-    /// The permanent URL of a public file. It is empty for a private one.
+    /// The URL of a public file, in which `v` names the version. It is empty for a private file.
     pub url: String,
 }
 
@@ -327,4 +329,24 @@ pub struct ServeRequest {
     /// The offset of the first byte to return.
     #[schemars(transform = VERSION.on())]
     pub at: i64,
+    /// The version that the URL names, or 0.
+    #[schemars(transform = VERSION.on())]
+    pub version: i64,
+}
+
+wire::api_types! {
+    /// Check an unfinished upload that arrives over HTTP.
+    pub struct CheckUploadRequest {
+        /// The file's project.
+        #[schemars(transform = PROJECT.on())]
+        pub project: String,
+        /// The file's path.
+        #[schemars(transform = PATH.on())]
+        pub path: String,
+        /// The upload's name.
+        #[schemars(transform = NAME.on())]
+        pub upload: String,
+        /// What to check.
+        pub check: Check,
+    }
 }

@@ -6,6 +6,7 @@ mod bad_input;
 mod codecs;
 mod coercion;
 mod derived;
+mod file_rules;
 mod leniency;
 mod limits;
 mod original;

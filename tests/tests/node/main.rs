@@ -56,4 +56,5 @@ mod shutdown;
 mod space;
 mod sql;
 mod sql_values;
+mod uploads;
 mod workers;

@@ -46,6 +46,8 @@ async fn a_public_file_supports_full_range_and_conditional_requests() -> Result<
     assert!(whole.text() == text && !link.contains("local"), "{link}");
     assert_eq!(whole.header("content-type"), Some("text/csv; charset=utf-8"));
     assert_eq!(whole.header("cache-control"), Some("public, max-age=3600"));
+    let unversioned = link.split_once("?v=").context("the link names no version")?.0;
+    assert_eq!(http.visit(unversioned, &[]).await?.header("cache-control"), Some("private, no-cache"));
     let etag = whole.header("etag").context("the reply has no ETag")?;
     for (range, from, to) in [("0-0", 0, 0), ("262140-524290", 262_140, 524_290), ("-7", 599_993, 599_999)] {
         let part = http.visit(&link, &[("Range", &format!("bytes={range}")), ("If-Range", etag)]).await?;

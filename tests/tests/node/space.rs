@@ -39,11 +39,11 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
     let link = http.link("space/Upload", json!({"name": "film"})).await?;
     let mut stream = TcpStream::connect(node.http()).await?;
     let head = format!("PUT {link} HTTP/1.1\r\nHost: x\r\nContent-Length: {}\r\n\r\n", whole.len());
-    stream.write_all(&[head.as_bytes(), &whole[..PIECE + 9]].concat()).await?;
+    stream.write_all(&[head.as_bytes(), &whole[..2 * PIECE + 9]].concat()).await?;
     let arrived = || async {
         Ok((anonymous.send("HEAD", &link, &[], b"").await?.header("upload-offset") == Some("262144")).then_some(()))
     };
-    wait::until("the first piece of the upload", TIMEOUT, arrived).await?;
+    wait::until("the first two pieces of the upload", TIMEOUT, arrived).await?;
     stream.shutdown().await?;
     // Wait for the node to close the connection, cleanly or not. By then it has seen the end of the upload.
     let _ = stream.read_to_end(&mut vec![]).await;
@@ -53,7 +53,7 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
         let headers = [("Upload-Offset", &*from.to_string()), ("Upload-Complete", complete)];
         anonymous.send("PUT", &link, &headers, &whole[from..to]).await.map(|reply| reply.code)
     };
-    assert_eq!(put(2 * PIECE, 2 * PIECE + 1, "?1").await?, 409, "a part after a gap must be refused");
+    assert_eq!(put(3 * PIECE, whole.len(), "?1").await?, 409, "a part after a gap must be refused");
     assert_eq!(put(PIECE, PIECE + 1, "?0").await?, 400, "a one-byte part must be refused unless it is the last");
     assert_eq!(put(PIECE, 3 * PIECE, "?0").await?, 200);
     assert_eq!(http.call("/v1/space/List", &json!({})).await?.done()?["objects"], json!([]));

@@ -3,7 +3,7 @@
 
 use super::path::{File, Folder, file, folder};
 use super::public::{self, PUBLIC};
-use super::rows::{CONTENT, FILES, StoredFile};
+use super::rows::{CONTENT, DECLARED, FILES, StoredFile};
 use crate::api::*;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,6 +11,7 @@ use sdk::blob::{self, Blob, Upload};
 use sdk::hex;
 use sdk::memory::{Kind, Reservation, WorkMemory};
 use sdk::prelude::*;
+use sdk::public::Served;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::error::reasons;
@@ -165,6 +166,11 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
     Ok(UploadResponse { received: bytes as i64, digest: hex(&upload.blob.digest), version })
 }
 
+pub fn check_upload(tx: &mut Tx, req: CheckUploadRequest) -> Result<Served> {
+    let File(path) = file(&req.project, &req.path)?;
+    tx.check_upload(&CONTENT, &DECLARED, &(path, req.upload), &req.check)
+}
+
 /// Returns whether an upload with this name is remembered after it finishes, for a caller who lost the last response.
 fn is_remembered(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(' ')
@@ -175,6 +181,7 @@ fn end_upload(tx: &mut Tx, path: &String, req: &UploadRequest, upload: &Upload) 
     check_version(tx, path, req.if_version)?;
     let version = keep(tx, path.clone(), upload.blob.clone(), None)?;
     tx.end_upload(&CONTENT, path, &req.upload, upload, is_remembered(&req.upload).then_some(version))?;
+    tx.delete_at(&DECLARED, &(path.clone(), req.upload.clone()))?;
     Ok(version)
 }
 

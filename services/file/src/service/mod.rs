@@ -6,7 +6,7 @@ mod public;
 mod rows;
 
 use crate::api::*;
-use rows::{CONTENT, FILES};
+use rows::{CONTENT, DECLARED, FILES};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service};
 
@@ -22,12 +22,14 @@ pub fn service() -> Service {
             .hints(HINTS)
             .table(&FILES)
             .table(&public::PUBLIC)
+            .table(&DECLARED)
             .blobs(&CONTENT)
             .query(commands::read)
             .query(commands::list)
             .command(commands::save)
             .command(commands::delete)
             .command(commands::upload)
+            .command(commands::check_upload)
             .stream(commands::download)
             .query(commands::piece)
             .command(commands::clean_up)

@@ -11,6 +11,7 @@ pub static PUBLIC: Table<String, (i64, String)> = Table::new("public");
 
 /// The URL segment that stands for the project with the empty name. No real project can have this name.
 const UNNAMED: &str = "~";
+/// How long caches may keep a file under the URL that names its version.
 const CACHED_SECS: u32 = 3600;
 
 /// Makes this version of a file public, and returns its URL.
@@ -27,7 +28,8 @@ pub fn publish(tx: &mut Tx, path: &String, version: i64, content: &[u8]) -> Resu
 pub fn url(rows: &impl Read, path: &String, version: i64) -> Result<String> {
     let project = if rows.key().is_empty() { UNNAMED } else { rows.key() };
     let public = media_type(rows, path, version)?;
-    Ok(public.map(|_| rows.links().to(&ROUTE, &format!("{project}{path}"))).unwrap_or_default())
+    let address = || rows.links().to(&ROUTE, &format!("{project}{path}"));
+    Ok(public.map(|_| format!("{}?v={version}", address())).unwrap_or_default())
 }
 
 fn media_type(rows: &impl Read, path: &String, version: i64) -> Result<Option<String>> {
@@ -37,7 +39,8 @@ fn media_type(rows: &impl Read, path: &String, version: i64) -> Result<Option<St
 pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let (project, path) = visit.path.split_once('/').ok_or_else(not_found)?;
     let project = if project == UNNAMED { "" } else { project };
-    Ok(ServeRequest { project: project.into(), path: path.into(), at: visit.at })
+    let version = visit.param("v").parse::<i64>().unwrap_or(0).max(0);
+    Ok(ServeRequest { project: project.into(), path: path.into(), at: visit.at, version })
 }
 
 /// Serves a public file. A private file gets the same error as a missing one.
@@ -45,7 +48,8 @@ pub fn serve(view: &View, req: ServeRequest) -> Result<Served> {
     let path = format!("/{}", req.path);
     let stored = view.get_at(&FILES, &path)?.ok_or_else(not_found)?;
     let media_type = media_type(view, &path, stored.version)?.ok_or_else(not_found)?;
-    Ok(Served::blob(view, &CONTENT, &path, &stored.blob, req.at, &media_type)?.cached(CACHED_SECS))
+    let max_age = if req.version == stored.version { CACHED_SECS } else { 0 };
+    Ok(Served::blob(view, &CONTENT, &path, &stored.blob, req.at, &media_type)?.cached(max_age))
 }
 
 fn not_found() -> Error {

@@ -2,10 +2,12 @@
 
 use sdk::blob::{Blob, Blobs};
 use sdk::prelude::*;
+use sdk::resume::Declarations;
 use std::collections::BTreeMap;
 
 pub static FILES: Table<String, StoredFile> = Table::new("files");
 pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
+pub static DECLARED: Declarations = Table::new("declared").expiring();
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredFile {

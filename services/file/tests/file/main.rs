@@ -268,3 +268,11 @@ fn a_file_that_replaces_a_public_file_is_private() {
         }
     }
 }
+
+#[test]
+fn caches_keep_a_public_file_only_under_the_url_of_its_current_version() {
+    let files = files();
+    let [old, new] = [(); 2].map(|()| publish(&files, "a").unwrap());
+    let bare = new.split('?').next().unwrap();
+    assert_eq!([&*new, &*old, bare].map(|url| files.public_get(url).unwrap().max_age), [3600, 0, 0]);
+}

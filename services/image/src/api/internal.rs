@@ -23,6 +23,8 @@ pub struct ServeRequest {
     /// The variant's format.
     #[schemars(transform = WORD.on())]
     pub format: String,
+    /// The version that the URL names, if any.
+    pub version: Option<Rfc3339>,
 }
 
 /// Serve a picture to the holder of a signed link.
@@ -53,11 +55,11 @@ pub struct DrawRequest {}
 /// A generated id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Drawn {
-    /// The id, which is a UUID.
+    /// The id.
     pub id: String,
 }
 
-/// Store the next part of a picture. The response holds the upload's id.
+/// Store the next part of a picture. The response holds the upload's id or, after the last part, the picture's version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PutRequest {
@@ -100,6 +102,8 @@ pub struct Piece {
     pub served: Served,
     /// The details of the whole picture.
     pub details: Details,
+    /// The time when the picture was stored, which is also its version.
+    pub created: Rfc3339,
 }
 
 api_types! {

@@ -111,7 +111,8 @@ api_types! {
         /// `SetRules`). A picture with the same name is replaced. If it is empty, a name is generated.
         #[schemars(transform = NEW_NAME.on())]
         pub name: String,
-        /// If true, only a signed link from `Link` shows the picture.
+        /// If true, only a signed link from `Link` shows the picture. A picture is always private if a rule limits who
+        /// may read its name.
         pub private: bool,
         /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. A
         /// variant that is not cached yet uses your share of the CPU.
@@ -120,7 +121,7 @@ api_types! {
         #[schemars(transform = TTL.on())]
         pub ttl: i64,
         /// Removes the GPS position and all other metadata except the orientation and the colour profile. The pixels
-        /// are not compressed again. A TIFF is stored as a PNG of its first page.
+        /// are not compressed again. A TIFF is stored as a PNG of its first page. This is always done for end users.
         pub strip_metadata: bool,
     }
 }
@@ -128,7 +129,7 @@ api_types! {
 /// The stored picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UploadResponse {
-    /// The picture's URL. The URL of a private picture is valid for an hour.
+    /// The picture's URL, in which `v` names the version. The URL of a private picture is valid for an hour.
     pub url: String,
 }
 
@@ -225,7 +226,7 @@ pub struct ResizeRequest {
 pub struct ResizeResponse {
     /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// The result's URL, if it was stored. It is public, unless a rule makes an end user's picture private.
+    /// The result's URL, if it was stored. It is public, unless a rule limits who may read its name.
     pub url: String,
 }
 
@@ -259,7 +260,7 @@ pub struct ConvertRequest {
 pub struct ConvertResponse {
     /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// The result's URL, if it was stored. It is public, unless a rule makes an end user's picture private.
+    /// The result's URL, if it was stored. It is public, unless a rule limits who may read its name.
     pub url: String,
 }
 
@@ -272,7 +273,7 @@ pub struct DeleteRequest {
     pub url: String,
 }
 
-/// The picture is deleted or did not exist. Caches may serve it for another hour.
+/// The picture is deleted or did not exist. Caches may keep the URL that names its version for another hour.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 

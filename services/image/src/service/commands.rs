@@ -39,23 +39,27 @@ pub fn put(tx: &mut Tx, req: PutRequest) -> Result<Drawn> {
     let upload = tx.upload(&CONTENT, ONLY, &id, req.at.unsigned_abs(), &req.part.0)?;
     if let Some(details) = req.last {
         tx.end_upload(&CONTENT, ONLY, &id, &upload, None)?;
+        // The time is also the picture's version, so it must differ from that of the replaced picture.
+        let created = Time(tx.get(&KEPT)?.map_or(i64::MIN, |old| old.created.0 + 1).max(tx.now().0));
         remove(tx)?;
         let due = lifetime::due(tx, req.ttl);
-        tx.put_until(&KEPT, &Kept { details, size: upload.blob.bytes, created: tx.now() }, due)?;
+        tx.put_until(&KEPT, &Kept { details, size: upload.blob.bytes, created }, due)?;
         tx.put(&BLOB, &upload.blob)?;
         sweep_at(tx, EXPIRY, due)?;
-    } else if tx.timer(UPLOADS)?.is_none() {
+        return Ok(Drawn { id: public::version(created) });
+    }
+    if tx.timer(UPLOADS)?.is_none() {
         sweep_at(tx, UPLOADS, Some(tx.now().plus(UPLOAD_RETENTION)))?;
     }
     Ok(Drawn { id })
 }
 
 pub fn piece(view: &View, req: PieceRequest) -> Result<Piece> {
-    let (Kept { details, .. }, blob) = view.get(&KEPT)?.zip(view.get(&BLOB)?).ok_or_else(public::not_found)?;
+    let (Kept { details, created, .. }, blob) = view.get(&KEPT)?.zip(view.get(&BLOB)?).ok_or_else(public::not_found)?;
     let served = Served::blob(view, &CONTENT, ONLY, &blob, req.at, &details.content_type)?;
     // Caches must not serve the picture after it expires.
     let left_secs = view.due(&KEPT)?.map_or(u64::MAX, |due| view.now().until(due).as_secs());
-    Ok(Piece { served: served.cached(left_secs.min(3600) as u32), details })
+    Ok(Piece { served: served.cached(left_secs.min(3600) as u32), details, created })
 }
 
 pub fn list_entry(name: &str, Kept { details, size, created }: Kept, _: &BelowRequest) -> Option<Image> {

@@ -47,7 +47,8 @@ impl Permit {
 
 pub async fn upload(cx: Cx, user: EndUser, req: UploadRequest) -> Result<UploadResponse> {
     let permit = Permit::get(&cx, user, &req.name, &req.url).await?;
-    let made = handlers::upload_as(&cx, req, Some(permit.terms)).await?;
+    // A user who picks a photo does not mean to publish where it was taken.
+    let made = handlers::upload_as(&cx, req.strip_metadata(true), Some(permit.terms)).await?;
     Ok(UploadResponse { url: permit.reveal(made.url) })
 }
 

@@ -10,7 +10,7 @@ use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
 use service_support_picture::{self as picture, BYTES_MAX, Footprint, Format, Kind, WorkMemory};
-use service_support_rules::{Writable, cover};
+use service_support_rules::{Writable, cover, may_be_public};
 
 enum Source {
     File(Vec<u8>),
@@ -139,19 +139,25 @@ async fn keep(cx: &Cx, mut name: String, encoded: Encoded, ttl: i64, terms: Opti
     picture::check_bytes(&file)?;
     if let Some(terms) = terms {
         terms.check_size(file.len() as i64, TOO_LARGE)?;
-        details.private |= !terms.may_be_public;
     }
     if name.is_empty() {
         let id = cx.call(DrawRequest {}).await.map_err(inner::as_own)?.id;
         name = format!("{id}.{}", details.content_type.trim_start_matches("image/"));
     }
+    // The flag keeps the picture private if its rule is removed later.
+    details.private = match terms {
+        _ if details.private => true,
+        Some(terms) => !terms.may_be_public,
+        None => !may_be_public(&public::rules(cx).await?, &name),
+    };
     let mut upload = String::new();
     for (at, part) in (0..).step_by(PIECE_BYTES).zip(file.chunks(PIECE_BYTES)) {
         let last = (at + part.len() == file.len()).then(|| details.clone());
         let put = PutRequest { name: name.clone(), upload, at: at as i64, part: Bytes(part.into()), last, ttl };
         upload = cx.call(put).await.map_err(inner::as_own)?.id;
     }
-    Ok(public::address(cx, &name, &details))
+    let version = upload;
+    Ok(public::address(cx, &name, &version, details.private))
 }
 
 /// Validates a name. It may contain slashes only if an access rule covers it, because applications that set no rules

@@ -23,7 +23,7 @@ pub fn service() -> Service {
     let (name, url) =
         (|| "dot.gif".to_string(), |name| format!("http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/{name}"));
     let details = Details { content_type: "image/gif".into(), width: 1, height: 1, ..Default::default() };
-    let kept = Image { name: name(), url: url("dot.gif"), size: 35, created: Time(0), details };
+    let kept = Image { name: name(), url: url("dot.gif?v=0"), size: 35, created: Time(0), details };
     let signed = "http://localhost:8080/private-images/GGpayLvhl1es7BfOLfmMIVNh6hPO/dot.gif\
                   ?expires=60&signature=fkfA9p_QQ3jVXpoYj9V7CZVYRAbsu6ExD57VyIUCHyg";
     let rules = || vec![Rule::default().prefix("private/$user/".into()).read("owner".into()).write("owner".into())];
@@ -69,7 +69,7 @@ pub fn service() -> Service {
         .example(
             "Store a picture",
             UploadRequest { base64: DOT.into(), name: name(), ..Default::default() },
-            UploadResponse { url: url("dot.gif") },
+            UploadResponse { url: url("dot.gif?v=0") },
         )
         .example(
             "List the stored pictures",
@@ -95,12 +95,12 @@ pub fn service() -> Service {
                 output_url: true,
                 ..Default::default()
             },
-            ResizeResponse { url: url("big.png"), base64: String::new() },
+            ResizeResponse { url: url("big.png?v=0"), base64: String::new() },
         )
         .example(
             "Convert a picture to JPEG",
             ConvertRequest { base64: DOT.into(), name: "dot.jpg".into(), output_url: true, ..Default::default() },
-            ConvertResponse { url: url("dot.jpg"), base64: String::new() },
+            ConvertResponse { url: url("dot.jpg?v=0"), base64: String::new() },
         )
         .example(
             "Get a picture's format and colours",
@@ -116,7 +116,7 @@ pub fn service() -> Service {
         .example(
             "Store a picture without its GPS position and other metadata",
             UploadRequest::default().base64(DOT.into()).name(name()).strip_metadata(true),
-            UploadResponse { url: url("dot.gif") },
+            UploadResponse { url: url("dot.gif?v=1") },
         )
         .example("Delete a picture", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
         .example("Give each end user a private folder", SetRulesRequest::default().rules(rules()), SetRulesResponse {})

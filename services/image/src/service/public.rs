@@ -1,4 +1,7 @@
 //! The URLs of pictures. `/images/ACCOUNT/NAME` is public, and `/private-images/ACCOUNT/NAME` needs a signature.
+//!
+//! A public URL names the picture's version in the parameter `v`. It serves the current picture whatever that parameter
+//! says, but caches may keep the response only if it names that picture.
 
 use super::edit::{Edit, check_inline};
 use crate::api::*;
@@ -8,6 +11,7 @@ use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
 use service_support_picture::{Format, Kind, WorkMemory};
+use service_support_rules::may_be_public;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,10 +25,20 @@ pub fn not_found() -> Error {
     NOT_FOUND.because("not found")
 }
 
-pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
-    match details.private {
+pub async fn rules(cx: &Cx) -> Result<Vec<Rule>> {
+    // This call has a request id of its own, so that it does not shift those of a handler's writes.
+    Ok(inner::call(&cx.under(" rules"), ReadRulesRequest {}).await?.rules)
+}
+
+/// Returns the version of a picture that was stored at this time.
+pub fn version(created: Time) -> String {
+    format!("{:x}", created.0)
+}
+
+pub fn address(cx: &Cx, name: &str, version: &str, is_private: bool) -> String {
+    match is_private {
         true => signed(cx, name, LINK_LIFETIME),
-        false => escape_slashes(&cx.links().to(&IMAGES, name), name),
+        false => format!("{}?v={version}", escape_slashes(&cx.links().to(&IMAGES, name), name)),
     }
 }
 
@@ -50,13 +64,13 @@ pub fn is_own(links: &Links, url: &str) -> bool {
 }
 
 pub async fn list(cx: Cx, ListRequest { limit, cursor, prefix }: ListRequest) -> Result<ListResponse> {
-    let BelowResponse { images, cursor } = inner::call(&cx, BelowRequest { limit, cursor, prefix }).await?;
-    Ok(with_urls(&cx, ListResponse { images, cursor }))
-}
-
-fn with_urls(cx: &Cx, mut page: ListResponse) -> ListResponse {
-    page.images.iter_mut().for_each(|image| image.url = address(cx, &image.name, &image.details));
-    page
+    let BelowResponse { mut images, cursor } = inner::call(&cx, BelowRequest { limit, cursor, prefix }).await?;
+    let rules = rules(&cx).await?;
+    for image in &mut images {
+        image.details.private |= !may_be_public(&rules, &image.name);
+        image.url = address(&cx, &image.name, &version(image.created), image.details.private);
+    }
+    Ok(ListResponse { images, cursor })
 }
 
 pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
@@ -66,25 +80,36 @@ pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
 }
 
 pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
-    let side = |name| match visit.param(name) {
+    // A page may append `?w=200` to a URL without noticing that it has a query already.
+    let (version, appended) = visit.param("v").split_once('?').unwrap_or((visit.param("v"), ""));
+    let param = |name: &str| match appended.split_once('=') {
+        Some((given, value)) if given == name => value,
+        _ => visit.param(name),
+    };
+    let side = |name| match param(name) {
         "" => Ok(0),
         given => given.parse().map_err(|_| BAD_EDIT.because(format!("{name}: must be a number of pixels"))),
     };
-    let fit = match visit.param("fit") {
+    let fit = match param("fit") {
         "" => Fit::default(),
         word => {
             serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: must be fill, cover or contain"))?
         }
     };
-    let (name, format) = (visit.path.clone(), visit.param("format").into());
-    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format })
+    let (name, format) = (visit.path.clone(), param("format").into());
+    let version = i64::from_str_radix(version, 16).ok().map(Time);
+    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format, version })
 }
 
+/// Serves a picture that is not private, unless a rule limits who may read it.
 pub async fn serve(cx: Cx, req: ServeRequest) -> Result<Served> {
-    match first_piece(&cx, &req).await? {
-        Piece { details: Details { private: true, .. }, .. } => Err(not_found()),
-        first => respond(&cx, req, first).await,
+    let first = first_piece(&cx, &req).await?;
+    let rules = inner::call(&cx, ReadRulesRequest {}).await?.rules;
+    if first.details.private || !may_be_public(&rules, &req.name) {
+        return Err(not_found());
     }
+    let max_age = if req.version == Some(first.created) { first.served.max_age } else { 0 };
+    Ok(respond(&cx, req, first).await?.cached(max_age))
 }
 
 pub async fn serve_link(cx: Cx, ServeLinkRequest { visit }: ServeLinkRequest) -> Result<Served> {
@@ -107,7 +132,7 @@ async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
     piece(cx, &req.name, if is_variant(req) { i64::MAX } else { req.at }).await
 }
 
-async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -> Result<Served> {
+async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details, .. }: Piece) -> Result<Served> {
     match (is_variant(&req), details.variants) {
         (false, _) => Ok(served),
         (true, true) => variant(cx, req, served).await,
@@ -126,8 +151,7 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let made = ContentCache::of(cx).get_or_load(cx, &first.etag, part, make).await?;
     // Many visitors can ask for a cached variant at once, so each gets a piece at a time. Any other variant is returned
     // whole, because each piece would compute it again.
-    let served = Arc::try_unwrap(made).unwrap_or_else(|cached| piece_of(&cached, req.at));
-    Ok(served.cached(first.max_age))
+    Ok(Arc::try_unwrap(made).unwrap_or_else(|cached| piece_of(&cached, req.at)))
 }
 
 fn piece_of(whole: &Served, at: i64) -> Served {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 const RED: [u8; 4] = [255, 0, 0, 255];
 const BLUE: [u8; 4] = [0, 0, 255, 255];
 /// The steps of a request that is answered from the cache.
-const HIT: [&str; 1] = ["Piece"];
+const HIT: [&str; 2] = ["Piece", "ReadRules"];
 
 fn start() -> (Sandbox, Recorder) {
     let sandbox = Sandbox::new(service());
@@ -26,7 +26,7 @@ fn plain(colour: [u8; 4]) -> UploadRequest {
 }
 
 fn thumbnail(w: i64) -> ServeRequest {
-    ServeRequest { name: "a".into(), w, ..Default::default() }
+    ServeRequest { name: "a".into(), w, version: Some(sdk::Time(0)), ..Default::default() }
 }
 
 /// Returns the response to a request, and whether it was computed.
@@ -46,7 +46,7 @@ fn colour(recorder: &Recorder) -> ([u8; 4], bool) {
 
 /// The ingress answers 304 or `HEAD` from the ETag and the size of this same reply.
 #[test]
-fn a_repeated_or_revalidated_thumbnail_takes_one_query_and_computes_nothing() {
+fn a_repeated_or_revalidated_thumbnail_reads_no_content_and_computes_nothing() {
     let (sandbox, recorder) = start();
     sandbox.call(plain(RED)).unwrap();
     let (first, is_computed) = visit(&recorder, thumbnail(4));
@@ -152,7 +152,7 @@ fn concurrent_misses_compute_a_thumbnail_once() {
     assert!(replies.iter().all(|reply| reply.as_ref().unwrap() == replies[0].as_ref().unwrap()));
     let steps = recorder.take_steps();
     assert_eq!(steps[..12], ["Piece"; 12], "all requests have started before the first one computes");
-    assert_eq!(steps.len(), steps_of_one_miss + 11);
+    assert_eq!(steps.len(), steps_of_one_miss + 11 * HIT.len());
 }
 
 #[test]

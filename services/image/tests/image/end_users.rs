@@ -83,7 +83,8 @@ fn a_picture_is_public_only_where_anybody_may_read() {
     for (name, is_public) in [("private/ann/a.png", false), ("team/a.png", false), ("public/ann/a.png", true)] {
         for store in STORES {
             let images = with_rules();
-            let permanent = images.call(picture(name)).unwrap().url;
+            let other = images.call(picture("other.png")).unwrap().url;
+            let permanent = other.replace("other.png", &name.replace('/', "%2F"));
             let url = store(&images, &user("ann"), name.into(), String::new()).unwrap();
             assert_eq!(images.public_get(&url).unwrap().content_type, "image/png");
             assert_eq!((images.public_get(&permanent).is_ok(), url == permanent), (is_public, is_public), "{name}");
@@ -136,5 +137,20 @@ fn a_name_has_slashes_only_where_a_rule_covers_it() {
     }
     let name = "private/ann@example.com/a".to_string();
     let request = ConvertRequest { file: grid(Format::Png), name, output_url: true, ..Default::default() };
-    assert!(images.call(request).unwrap().url.ends_with("/private%2Fann%40example.com%2Fa"));
+    assert!(images.call(request).unwrap().url.contains("/private%2Fann%40example.com%2Fa?"));
+}
+
+#[test]
+fn a_users_picture_always_loses_its_metadata() {
+    let photo = include_bytes!("../../../support/picture/src/processing/tests/files/gps.jpeg");
+    let has_secret = |file: &[u8]| file.windows(6).any(|bytes| bytes == b"SECRET");
+    assert!(has_secret(photo));
+    for (id, name) in [("ann", "private/ann/a"), ("ann", "public/ann/a"), ("", "inbox/a")] {
+        let images = with_rules();
+        images.call_as_user(&user(id), picture(name).file(Bytes(photo.into()))).unwrap();
+        let link = images.call(LinkRequest { name: name.into(), ttl: 0 }).unwrap().url;
+        let stored = images.public_get(&link).unwrap().content.0;
+        assert!(!has_secret(&stored), "{name}");
+        assert_eq!(Picture::decode(&stored).unwrap(), Picture::decode(photo).unwrap());
+    }
 }

@@ -118,9 +118,9 @@ fn sources_are_chosen_in_order_of_precedence_and_report_their_errors() {
     }
     assert_eq!(sandbox.row_count(), 0);
     let (bare, cat) = (DOT.split_once(',').unwrap().1.trim_end_matches('='), "a.example/cat.png");
-    assert!(keep(&grid(Format::Jpeg).0, bare, cat).unwrap().url.ends_with(".jpeg"));
-    assert!(keep(b"", bare, cat).unwrap().url.ends_with(".gif"));
-    assert!(keep(b"", "", cat).unwrap().url.ends_with(".webp"));
+    assert!(keep(&grid(Format::Jpeg).0, bare, cat).unwrap().url.ends_with(".jpeg?v=0"));
+    assert!(keep(b"", bare, cat).unwrap().url.ends_with(".gif?v=0"));
+    assert!(keep(b"", "", cat).unwrap().url.ends_with(".webp?v=0"));
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
 
     let signed = sandbox.call(UploadRequest { private: true, variants: true, ..upload("a 100%.html", 0) }).unwrap().url;
     assert!(
-        ["", "?w=1"].iter().all(|query| sandbox.public_get(&format!("{public}{query}")).unwrap_err().is(&NOT_FOUND))
+        ["", "&w=1"].iter().all(|query| sandbox.public_get(&format!("{public}{query}")).unwrap_err().is(&NOT_FOUND))
     );
     assert_eq!(sandbox.public_get(&signed).unwrap().max_age, 0);
     let link = LinkRequest { name: "a 100%.html".into(), ttl: 7200 };
@@ -152,7 +152,7 @@ fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
 fn variants_are_served_only_for_pictures_that_opted_in() {
     let sandbox = Sandbox::new(service());
     let url = sandbox.call(upload("a", 0)).unwrap().url;
-    let visit = |query: &str| sandbox.public_get(&format!("{url}?{query}"));
+    let visit = |query: &str| sandbox.public_get(&format!("{url}&{query}"));
     assert!(visit("w=4").unwrap_err().is(&BAD_EDIT));
     sandbox.call(UploadRequest { variants: true, ..upload("a", PIECE_BYTES) }).unwrap();
     let (picture, format) = Picture::decode(&visit("w=4&h=4&fit=contain&format=webp").unwrap().content.0).unwrap();
@@ -165,9 +165,12 @@ fn a_variant_never_mixes_pieces_of_two_different_pictures() {
     /// Behaves as if the picture were replaced between any two reads.
     fn replaced_between_reads(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
         let served = Served { size: 2, ..Served::content("image/png", vec![req.at as u8]) };
-        Ok(Piece { served, details: Details { variants: true, ..Default::default() } })
+        Ok(Piece { served, details: Details { variants: true, ..Default::default() }, ..Default::default() })
     }
-    let rows = Sandbox::new(Service::new("image", "For tests").query(replaced_between_reads));
+    fn no_rules(_: &sdk::View, _: ReadRulesRequest) -> Result<ReadRulesResponse> {
+        Ok(ReadRulesResponse::default())
+    }
+    let rows = Sandbox::new(Service::new("image", "For tests").query(replaced_between_reads).query(no_rules));
     let variant = ServeRequest { name: "a".into(), w: 4, ..Default::default() };
     let error = Sandbox::new(service()).beside(&rows).call(variant).unwrap_err();
     assert!(error.is(&REPLACED) && error.code == 503, "{error}");
@@ -251,7 +254,7 @@ fn a_private_picture_has_variants_only_if_it_was_uploaded_with_them() {
 }
 
 #[test]
-fn metadata_is_stripped_only_on_request() {
+fn a_servers_metadata_is_stripped_only_on_request() {
     let (sandbox, photo) =
         (Sandbox::new(service()), include_bytes!("../../../support/picture/src/processing/tests/files/gps.jpeg"));
     let stored = |strip: bool| {
@@ -322,5 +325,21 @@ fn a_signed_link_takes_the_parameters_of_a_variant() {
         let served = sandbox.public_get(&format!("{url}&{query}")).unwrap();
         let (picture, format) = Picture::decode(&served.content.0).unwrap();
         assert_eq!((picture.width, format), expected);
+    }
+}
+
+#[test]
+fn caches_keep_a_picture_only_under_the_url_of_its_current_version() {
+    let sandbox = Sandbox::new(service());
+    let [old, new] = [1, 2].map(|padding| sandbox.call(upload("me.png", padding).variants(true)).unwrap().url);
+    assert_ne!(old, new);
+    assert_eq!(sandbox.call(ListRequest::default()).unwrap().images[0].url, new);
+    let bare = new.split('?').next().unwrap();
+    for (url, max_age) in [(&*new, 3600), (&*old, 0), (bare, 0)] {
+        let served = sandbox.public_get(url).unwrap();
+        assert_eq!((served.content, served.max_age), (upload("", 2).file, max_age), "{url}");
+        let variant = sandbox.public_get(&format!("{url}?w=4&format=webp")).unwrap();
+        let (picture, format) = Picture::decode(&variant.content.0).unwrap();
+        assert_eq!((picture.width, format, variant.max_age), (4, "webp", max_age), "{url}");
     }
 }

@@ -1,6 +1,7 @@
 //! The internal requests that handlers, timers and public routes send to an object.
 
 use super::*;
+use sdk::resume::Check;
 
 const PIECE: Bound = Bound::bytes(0, sdk::blob::PIECE_BYTES);
 const PLACE: Bound = Bound::range(0, i64::MAX);
@@ -100,6 +101,29 @@ pub struct PieceRequest {
     pub at: i64,
     /// If true, the object must be public.
     pub if_public: bool,
+}
+
+wire::api_types! {
+    /// Handle a request to an upload link.
+    pub struct ReceiveRequest {
+        /// The piece to store.
+        pub part: PartRequest,
+        /// A check of the upload, which is made instead of storing a piece.
+        pub check: Option<Check>,
+    }
+
+    /// Serve a piece of an object at its public URL.
+    pub struct ServeRequest {
+        /// The object's name.
+        #[schemars(transform = PREFIX.on())]
+        pub name: String,
+        /// The etag of the content whose first piece has been served. It is empty for the first piece.
+        #[schemars(transform = ID.on())]
+        pub etag: String,
+        /// The offset of the first byte to return.
+        #[schemars(transform = PLACE.on())]
+        pub at: i64,
+    }
 }
 
 /// List objects without their URLs.

@@ -35,6 +35,8 @@ endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]
 
     [RestoreStep] internal Command Begin(BeginRequest) -> CreateResponse, key name;
     [RestoreStep] internal Command Part(PartRequest) -> Served, key name;
+    internal Command Receive(ReceiveRequest) -> Served, key(|r: &ReceiveRequest| r.part.name.clone(), "part.name");
+    internal reads Handler Serve(ServeRequest) -> Served;
     internal Command Pin(PinRequest) -> HeadResponse, key name;
     internal frees Command Discard(DiscardRequest) -> DeleteResponse, key name;
     [RestoreStep] internal Query Piece(PieceRequest) -> Served, key name;
@@ -52,7 +54,7 @@ pub const OBJECT_BYTES_MAX: i64 = 5 << 30;
 pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
 /// The name is too long, or contains an empty, `.` or `..` segment, a backslash or a control character.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
-/// The visibility is neither `public` nor `private`.
+/// The visibility is neither `public` nor `private`, or it is `public` although a rule limits who may read the name.
 pub const BAD_VISIBILITY: Reason = Reason::bad_request("bad_visibility");
 /// The object exceeds [`READ_BYTES_MAX`]. Use Download.
 pub const TOO_LARGE_TO_READ: Reason = Reason::bad_request("too_large_to_read");
@@ -271,9 +273,9 @@ pub struct DownloadResponse {
 
 /// Get a signed link to which anyone can PUT one new object of up to 5 GiB.
 ///
-/// The object appears when its last byte arrives. `HEAD` returns the number of bytes received in `Upload-Offset`, and a
-/// `PUT` with that header resumes there. To upload in parts, send `Upload-Complete: ?0` with every part but the last.
-/// Those parts must be multiples of 256 KiB.
+/// The object appears when its last byte arrives. The body is the file itself, and a form is refused. `HEAD` returns
+/// `Upload-Offset`, and a `PUT` with that header resumes there. To upload in parts, send `Upload-Complete: ?0` with
+/// every part but the last. Those parts must be multiples of 256 KiB. A `Repr-Digest` with `sha-256` is verified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadRequest {

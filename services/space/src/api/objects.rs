@@ -13,7 +13,7 @@ pub struct ListObject {
     pub created: Rfc3339,
     /// The visibility, "public" or "private".
     pub visibility: String,
-    /// The URL that anyone can fetch, if the object is public.
+    /// The URL that anyone can fetch, if the object is public and no rule limits who may read it.
     pub url: String,
     /// The size in bytes.
     pub size: i64,
@@ -34,7 +34,7 @@ pub struct HeadObject {
     pub created: Rfc3339,
     /// The visibility, "public" or "private".
     pub visibility: String,
-    /// The URL that anyone can fetch, if the object is public.
+    /// The URL that anyone can fetch, if the object is public and no rule limits who may read it.
     pub url: String,
     /// The size in bytes.
     pub size: i64,
@@ -59,7 +59,7 @@ pub struct SpaceObject {
     pub created: Rfc3339,
     /// The visibility, "public" or "private".
     pub visibility: String,
-    /// The URL that anyone can fetch, if the object is public.
+    /// The URL that anyone can fetch, if the object is public and no rule limits who may read it.
     pub url: String,
     /// The size in bytes.
     pub size: i64,

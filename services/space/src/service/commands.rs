@@ -59,6 +59,23 @@ fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
     Ok(object)
 }
 
+/// Handles a request to an upload link.
+pub fn receive(tx: &mut Tx, req: ReceiveRequest) -> Result<Served> {
+    let place = (req.part.etag.clone(), ONLY.to_string());
+    let Some(check) = req.check else {
+        let served = part(tx, req.part)?;
+        if !served.etag.is_empty() {
+            tx.delete_at(&DECLARED, &place)?;
+        }
+        return Ok(served);
+    };
+    let Some(Pending { terms, .. }) = tx.get_at(&PENDING, &req.part.etag)? else {
+        return ended(tx, &PartRequest { last: true, ..req.part });
+    };
+    replaced(tx, &terms)?;
+    tx.check_upload(&CONTENT, &DECLARED, &place, &check)
+}
+
 /// Stores a piece. Returns the number of bytes received and, once the write is complete, the etag.
 pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     let Some(Pending { terms, bytes_max }) = tx.get_at(&PENDING, &req.etag)? else { return ended(tx, &req) };
@@ -125,6 +142,7 @@ pub fn discard(tx: &mut Tx, req: DiscardRequest) -> Result<DeleteResponse> {
     if tx.get(&OBJECT)?.is_none_or(|object| object.etag != req.etag) {
         tx.delete_at(&PENDING, &req.etag)?;
         tx.delete_at(&RETIRED, &req.etag)?;
+        tx.delete_at(&DECLARED, &(req.etag.clone(), ONLY.to_string()))?;
         // All etags have the same length, so no other etag lies in this range.
         tx.delete_blobs(&CONTENT, &req.etag, &format!("{}~", req.etag));
         tx.cancel_timer(&req.etag)?;

@@ -1,7 +1,7 @@
 //! The handlers for operations that span several pieces or several objects.
 
 use super::links;
-use super::rows::check_name;
+use super::rows::{PUBLIC, check_name};
 use crate::api::*;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
@@ -18,7 +18,18 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     Ok(UpdateResponse { url, etag })
 }
 
+/// Refuses to make an object public if a rule would keep its URL from working.
+async fn check_visibility(cx: &Cx, name: &str, visibility: &str) -> Result<()> {
+    if visibility == PUBLIC && !links::may_be_public(cx, name).await? {
+        let rule = "visibility: a rule limits who may read this name, so it cannot be public. Share it with \
+            space.Download, or set the rule's `read` to `anybody`";
+        return Err(BAD_VISIBILITY.because(rule));
+    }
+    Ok(())
+}
+
 async fn write(cx: &Cx, name: String, terms: Terms, whole: &[u8]) -> Result<CreateResponse> {
+    check_visibility(cx, &name, &terms.visibility).await?;
     let piece =
         |at: usize| (Bytes(whole[at..whole.len().min(at + PIECE_BYTES)].to_vec()), at + PIECE_BYTES >= whole.len());
     let (content, last) = piece(0);
@@ -110,6 +121,7 @@ pub async fn relocate(cx: &Cx, source: HeadObject, name: String, visibility: Str
 }
 
 pub async fn duplicate(cx: &Cx, source: &HeadObject, name: String, visibility: String) -> Result<CreateResponse> {
+    check_visibility(cx, &name, &visibility).await?;
     let HeadObject { content_type, metadata, ttl, size, .. } = source.clone();
     let terms = Terms { visibility, content_type, metadata, ttl, ..Terms::default() };
     let begin = BeginRequest { name: name.clone(), terms, last: size == 0, ..Default::default() };

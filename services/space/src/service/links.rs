@@ -4,7 +4,9 @@
 use super::rows::{PUBLIC, not_found};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::public::{Links, PublicRequest, Route};
+use sdk::public::{Links, PublicRequest, Route, Served};
+use service_support_common::inner;
+use service_support_rules as rules;
 use std::time::Duration;
 
 pub static SPACE: Route = Route::owned("space");
@@ -26,8 +28,28 @@ pub fn until(rows: &impl Read, expires_in: i64) -> Time {
     rows.now().plus(Duration::from_secs(if expires_in == 0 { DEFAULT_LINK_SECS } else { expires_in.unsigned_abs() }))
 }
 
-pub fn public(visit: &PublicRequest) -> Result<PieceRequest> {
-    Ok(PieceRequest { name: visit.path.clone(), etag: visit.etag.clone(), at: visit.at, if_public: true })
+pub fn public(visit: &PublicRequest) -> Result<ServeRequest> {
+    Ok(ServeRequest { name: visit.path.clone(), etag: visit.etag.clone(), at: visit.at })
+}
+
+/// Serves a public object, unless a rule limits who may read it. It then gets the same error as a missing one.
+pub async fn serve(cx: Cx, ServeRequest { name, etag, at }: ServeRequest) -> Result<Served> {
+    let request = PieceRequest { name, etag, at, if_public: true };
+    if !request.etag.is_empty() {
+        // The download has been admitted, and the content of an etag never changes.
+        return wire::endpoint::decode(&cx.read_immutable(request).await.map_err(inner::as_own)?);
+    }
+    if !may_be_public(&cx, &request.name).await? {
+        return Err(not_found());
+    }
+    inner::call(&cx, request).await
+}
+
+/// Returns whether the rules allow `name` to have a public URL.
+pub async fn may_be_public(cx: &Cx, name: &str) -> Result<bool> {
+    // This call has a request id of its own, so that it does not shift those of a handler's writes.
+    let rules = inner::call(&cx.under(" rules"), ReadRulesRequest {}).await?.rules;
+    Ok(rules::may_be_public(&rules, name))
 }
 
 pub fn download(visit: &PublicRequest) -> Result<PieceRequest> {
@@ -35,7 +57,8 @@ pub fn download(visit: &PublicRequest) -> Result<PieceRequest> {
     Ok(PieceRequest { name: name.into(), etag: etag.into(), at: visit.at, if_public: false })
 }
 
-pub fn upload(visit: &PublicRequest) -> Result<PartRequest> {
+pub fn upload(visit: &PublicRequest) -> Result<ReceiveRequest> {
     let PieceRequest { name, etag, at, .. } = download(visit)?;
-    Ok(PartRequest { name, etag, at, content: Bytes(visit.content.clone()), last: visit.is_last })
+    let part = PartRequest { name, etag, at, content: Bytes(visit.content.clone()), last: visit.is_last };
+    Ok(ReceiveRequest { part, check: visit.check.clone() })
 }

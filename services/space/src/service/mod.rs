@@ -8,7 +8,7 @@ mod queries;
 mod rows;
 
 use crate::api::*;
-use rows::{CONTENT, OBJECT, PENDING, RETIRED};
+use rows::{CONTENT, DECLARED, OBJECT, PENDING, RETIRED};
 use sdk::end_user::Audience::Anybody;
 use sdk::{Bytes, Listing, Service};
 use service_support_rules::RULES;
@@ -22,6 +22,7 @@ pub fn service() -> Service {
         .row(&OBJECT)
         .table(&PENDING)
         .table(&RETIRED)
+        .table(&DECLARED)
         .row(&RULES)
         .blobs(&CONTENT)
         .handler(handlers::create)
@@ -39,6 +40,8 @@ pub fn service() -> Service {
         .query(end_users::read_rules)
         .command(commands::begin)
         .command(commands::part)
+        .command(commands::receive)
+        .handler(links::serve)
         .command(queries::pin)
         .command(commands::discard)
         .query(queries::piece)
@@ -73,7 +76,7 @@ pub fn service() -> Service {
 
 fn examples(service: Service) -> Service {
     let (name, hello) = (|| "docs/hello.txt".to_string(), || Bytes(b"Hello".to_vec()));
-    let etag = || "e765f52d65cf67cec7b4f10ab4df8915".to_string();
+    let etag = || "865fe663f397a5d7997a4d0ccba68dc1".to_string();
     let private = |etag: &str| CreateResponse { url: String::new(), etag: etag.into() };
     let head = HeadObject {
         name: name(),
@@ -93,7 +96,7 @@ fn examples(service: Service) -> Service {
             CreateRequest { name: name(), object: hello(), visibility: "public".into(), ..Default::default() },
             CreateResponse {
                 url: "http://localhost:8080/space/Jvyqh8BY9ZXJJOCBAt3UfARgKwzR/docs/hello.txt".into(),
-                etag: "f6b0565d596e051209a225cdf090f0ee".into(),
+                etag: "e765f52d65cf67cec7b4f10ab4df8915".into(),
             },
         )
         .example(
@@ -121,12 +124,12 @@ fn examples(service: Service) -> Service {
         .example(
             "Copy an object",
             CopyRequest { name: name(), to: "a.txt".into(), ..Default::default() },
-            private("6a5a5b81b00b8067e491a93f64f1600d"),
+            private("a0173314368ab52f8db863ad27624d77"),
         )
         .example(
             "Rename the copy",
             MoveRequest { name: "a.txt".into(), to: "b.txt".into(), ..Default::default() },
-            private("ee6998276d411f2a5930735f9e7126dc"),
+            private("3c2adadb7396ff5c41f19f882797da37"),
         )
         .example("Delete an object", DeleteRequest { name: name(), ..Default::default() }, DeleteResponse {})
         .example(
@@ -138,7 +141,7 @@ fn examples(service: Service) -> Service {
         .example("Show the rules", ReadRulesRequest {}, ReadRulesResponse::default().rules(rules()))
 }
 
-const DOWNLOAD_LINK: &str = "http://localhost:8080/download/dV79W6uS_eB-J1v6RBzqjFR-g406/e765f52d65cf67cec7b4f10ab4df8915/\
-    docs/hello.txt?expires=300&signature=EjW1Vb6k1GpQJUo2sm6DmLZpXtHpuFiPQOeGu-SHFqE";
-const UPLOAD_LINK: &str = "http://localhost:8080/upload/xsIesaVsA1BKK1leXEhL7P0ArbDF/0cec4544dfa30d7bfb044aa426aa9788/\
-    film.mp4?expires=300&signature=ur9Dz2ahWunNvlWUY6p6QcsUXj89m_cagdyYTyoK9_M";
+const DOWNLOAD_LINK: &str = "http://localhost:8080/download/dV79W6uS_eB-J1v6RBzqjFR-g406/865fe663f397a5d7997a4d0ccba68dc1/\
+    docs/hello.txt?expires=300&signature=IvxYHD8lZit5-X6tPSIEYQRf2reshNx473AHieivBOs";
+const UPLOAD_LINK: &str = "http://localhost:8080/upload/xsIesaVsA1BKK1leXEhL7P0ArbDF/c977f358a5d44ebd0d9ad2d4c93164c3/\
+    film.mp4?expires=300&signature=H6h_eR46qrV6mJPmExROmW1u2C5eyAzWIMegz59dkLs";

@@ -7,9 +7,6 @@ use sdk::prelude::*;
 use sdk::public::Served;
 use service_support_common::lifetime;
 
-/// A cache may serve an object for this long after it has become private.
-const CACHED_SECS: u32 = 60;
-
 pub fn head(view: &View, _: HeadRequest) -> Result<HeadResponse> {
     described(view)
 }
@@ -41,7 +38,7 @@ pub fn piece(view: &View, req: PieceRequest) -> Result<Served> {
         object = view.get_at(&RETIRED, &req.etag)?.filter(is_open).ok_or_else(not_found)?;
     }
     let served = Served::blob(view, &CONTENT, &object.etag, &object.blob, req.at, &object.content_type)?;
-    Ok(Served { etag: object.etag, ..served.cached(CACHED_SECS) })
+    Ok(Served { etag: object.etag, ..served })
 }
 
 pub fn list_entry(name: &str, object: Object, req: &NamesRequest) -> Option<ListObject> {

@@ -6,6 +6,7 @@ use crate::api::*;
 use sdk::blob::{Blob, Blobs};
 use sdk::prelude::*;
 use sdk::public::Route;
+use sdk::resume::Declarations;
 use std::collections::BTreeMap;
 
 pub static OBJECT: Row<Object> = Row::new("object").expiring();
@@ -14,6 +15,7 @@ pub static PENDING: Table<String, Pending> = Table::new("pending");
 /// Recently replaced content, by etag. It serves downloads in progress and links that were signed for it.
 pub static RETIRED: Table<String, Object> = Table::new("retired").expiring();
 pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
+pub static DECLARED: Declarations = Table::new("declared").expiring();
 
 pub const PUBLIC: &str = "public";
 const PRIVATE: &str = "private";

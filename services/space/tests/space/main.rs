@@ -95,8 +95,8 @@ fn a_replaced_object_keeps_its_creation_time_and_is_private_by_default() {
     space.call(update("a b/é?#%", b"secret")).unwrap();
     let object = read(&space, "a b/é?#%").unwrap();
     assert_eq!((object.created.0, object.modified.0, object.url.as_str()), (0, 5, ""));
-    refused(space.public_get(&made.url), "piece", NOT_FOUND);
-    refused(space.public_request(&made.url, |visit| visit.etag = made.etag.clone()), "piece", NOT_FOUND);
+    refused(space.public_get(&made.url), "serve", NOT_FOUND);
+    refused(space.public_request(&made.url, |visit| visit.etag = made.etag.clone()), "serve", NOT_FOUND);
 }
 
 #[test]
@@ -123,16 +123,16 @@ fn an_upload_becomes_visible_atomically_and_only_once() {
     let [link, rival, small] = [0, 0, 3].map(|max_bytes| upload(&space, "a", max_bytes).unwrap());
     space.public_request(&link, |visit| visit.content = large()[..PIECE_BYTES].into()).unwrap();
     refused(read(&space, "a"), "read", NOT_FOUND);
-    refused(space.upload(&small, b"four"), "part", TOO_LARGE);
+    refused(space.upload(&small, b"four"), "receive", TOO_LARGE);
     for other in [&large()[1..], b""] {
-        refused(space.upload(&link, other), "part", WRONG_PLACE);
+        refused(space.upload(&link, other), "receive", WRONG_PLACE);
     }
     space.upload(&link, &large()).unwrap();
-    refused(space.upload(&link, b"again"), "part", ALREADY_EXISTS);
-    refused(space.upload(&rival, b"late"), "part", ALREADY_EXISTS);
+    refused(space.upload(&link, b"again"), "receive", ALREADY_EXISTS);
+    refused(space.upload(&rival, b"late"), "receive", ALREADY_EXISTS);
     assert!(read(&space, "a").unwrap().data.0 == large());
     delete(&space, "a").unwrap();
-    refused(space.upload(&rival, b"later"), "part", UPLOAD_ENDED);
+    refused(space.upload(&rival, b"later"), "receive", UPLOAD_ENDED);
 }
 
 #[test]

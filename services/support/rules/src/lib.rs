@@ -48,7 +48,7 @@ wire::api_types! {
         /// Who may read and list: `owner` (the user whose id is in the place of `$user`), `users` (all who are signed
         /// in), `anybody`, or nobody if it is empty. If the prefix has a lookup, `members` allows a user if the name's
         /// segment at that position is among the values that the lookup returns for the user. Naming another lookup,
-        /// such as `$app.owned`, checks the segment against that lookup instead.
+        /// such as `$app.owned`, checks the segment against that lookup instead. Public URLs work only with `anybody`.
         #[schemars(transform = WHO.on())]
         pub read: String,
         /// Who may create, replace and delete. The values are those of `read`.
@@ -164,6 +164,11 @@ pub fn load(rows: &impl Read) -> Result<Vec<Rule>> {
 /// Returns whether any rule covers `name`.
 pub fn cover(rules: &[Rule], name: &str) -> bool {
     rules.iter().any(|rule| rule.variables(name).is_some())
+}
+
+/// Returns whether a URL without a signature may serve `name`: no rule covers it, or its rule lets anybody read.
+pub fn may_be_public(rules: &[Rule], name: &str) -> bool {
+    rules.iter().all(|rule| rule.read == ANYBODY || rule.variables(name).is_none())
 }
 
 /// Fails if an end user asks in `field` for a link that is valid for too long.

@@ -73,14 +73,14 @@ pub const PROBES: &[Probe] = &[
         on.advance(age);
         call(on, "Upload", json!({"project": "p", "path": "/a", "upload": "u"}))["version"] == version
     }),
-    ("file", "A public file in HTTP caches", |on, age| {
+    ("file", "A public file in HTTP caches, under the URL of its version", |on, age| {
         let file = json!({"file": {"project": "p", "path": "/a", "content": "a"}, "public": true});
         may_be_cached(on, age, &call(on, "Save", file))
     }),
     ("image", "A picture", |on, age| {
         opens(on, age, &call(on, "Upload", json!({"name": "a.gif", "base64": GIF, "ttl": CHOSEN_SECS})))
     }),
-    ("image", "A public picture in HTTP caches", |on, age| {
+    ("image", "A public picture in HTTP caches, under the URL of its version", |on, age| {
         may_be_cached(on, age, &call(on, "Upload", json!({"name": "a.gif", "base64": GIF})))
     }),
     ("image", "A signed link", |on, age| {
@@ -156,9 +156,6 @@ pub const PROBES: &[Probe] = &[
         let link = download_link(on, CHOSEN_SECS);
         call(on, "Update", json!({"name": "a", "object": "BBBB"}));
         opens(on, age, &link)
-    }),
-    ("space", "A public object in HTTP caches", |on, age| {
-        may_be_cached(on, age, &call(on, "Create", json!({"name": "a", "object": "AAAA", "visibility": "public"})))
     }),
     ("stream", "A message", |on, age| {
         // The later message keeps the channel alive.

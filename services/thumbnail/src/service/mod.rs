@@ -10,7 +10,7 @@ use service_support_network::browser::{BROWSER_BUSY, NO_BROWSER, PAGE_FAILED};
 /// Returns the definition of the `thumbnail` service.
 pub fn service() -> Service {
     let image_url =
-        "http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/12056e59-5d56-40f6-aef0-90f0cd25a209.png";
+        "http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/12056e59-5d56-40f6-aef0-90f0cd25a209.png?v=0";
     Service::new("thumbnail", "Take a screenshot of a web page")
         .category("media")
         .setting(&screenshot::BROWSER)

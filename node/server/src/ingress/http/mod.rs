@@ -55,7 +55,7 @@ mod cors;
 mod docs;
 mod encoding;
 mod explore;
-mod files;
+pub(super) mod files;
 mod handshake;
 mod headers;
 mod https;

@@ -7,10 +7,12 @@
 //! apply to reads and writes.
 
 mod conditions;
+pub mod envelope;
 pub mod get;
 pub mod pieces;
 pub mod put;
 pub mod range;
+pub mod resume;
 #[cfg(test)]
 mod tests;
 pub mod window;
@@ -21,6 +23,7 @@ use crate::accounts::Caller;
 use crate::accounts::api::STORAGE_QUOTA;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
+use actors::call::{Answer, Call};
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
@@ -42,6 +45,7 @@ pub const PART_TIMEOUT: Duration = Duration::from_secs(30);
 pub const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 pub const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
+const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 pub const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
 
 /// The file that a request addresses, and its caller.
@@ -156,13 +160,27 @@ impl FileTarget {
         id: RequestId,
     ) -> Result<R::Response, Error> {
         let deadline = Instant::now() + PART_TIMEOUT;
-        loop {
-            match self.attempt::<R>(ingress, body.clone(), id.clone(), deadline).await {
-                Err(error) if is_transient(&error) && Instant::now() < deadline => {
-                    tokio::time::sleep_until((Instant::now() + RETRY_DELAY).into()).await;
-                }
-                result => return result,
-            }
+        retry_until(deadline, || self.attempt::<R>(ingress, body.clone(), id.clone(), deadline)).await
+    }
+
+    /// Calls an internal endpoint, for which no token has a scope. An earlier call must have shown that the caller may
+    /// upload this file.
+    async fn call_internal<R: wire::Request>(&self, ingress: &IngressState, request: &R) -> Result<R::Response, Error> {
+        let (body, deadline) = (Bytes::from(wire::endpoint::encode(request)?), Instant::now() + PART_TIMEOUT);
+        let attempt = || {
+            ingress.dispatch.call(Call {
+                account: self.caller.account().clone(),
+                endpoint: crate::accounts::callable(wire::Endpoint::of::<R>()),
+                request_id: RequestId::None,
+                deadline,
+                trace: self.trace,
+                body: body.clone(),
+                stale_ok: false,
+            })
+        };
+        match retry_until(deadline, attempt).await? {
+            Answer::Reply(reply) | Answer::Stale(reply) => wire::endpoint::decode(&reply),
+            Answer::Items(_) => Err(reasons::BAD_BODY.refuse("expected a single reply, but got a stream")),
         }
     }
 
@@ -193,6 +211,20 @@ impl FileTarget {
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         let answered = admitted::run(ingress, &resolved, ingress_request).await?;
         Ok((resolved, answered))
+    }
+}
+
+/// Repeats an attempt while it fails with a temporary error of the cluster.
+async fn retry_until<T, F>(deadline: Instant, attempt: impl Fn() -> F) -> Result<T, Error>
+where
+    F: Future<Output = Result<T, Error>>,
+{
+    loop {
+        match attempt().await {
+            Err(error) if is_transient(&error) && Instant::now() < deadline => {}
+            result => return result,
+        }
+        tokio::time::sleep_until((Instant::now() + RETRY_DELAY).into()).await;
     }
 }
 

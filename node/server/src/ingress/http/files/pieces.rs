@@ -1,13 +1,16 @@
 //! Splits the body of an upload into pieces, and decompresses it if necessary.
 
 use super::bad;
+use super::envelope::refuse_form;
 use crate::ingress::TOO_SLOW;
 use crate::ingress::http::encoding::Decoder;
 use axum::body::Body;
 use axum::http::{header, request::Parts};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use sdk::blob::{self, PIECE_BYTES};
+use sha2::{Digest, Sha256};
 use std::time::Duration;
 use wire::Error;
 
@@ -31,10 +34,17 @@ pub struct Pieces<'a> {
     /// The value of `Content-Length`.
     length: Option<i64>,
     has_ended: bool,
+    /// The value of `Content-Type`, until the first piece has been checked against it.
+    content_type: Option<String>,
+    /// The digests of the file and of a compressed body, if they are needed.
+    file_digest: Option<Sha256>,
+    compressed_digest: Option<Sha256>,
 }
 
 impl Pieces<'_> {
     pub fn of<'a>(body: &'a mut Body, parts: &Parts, length: Option<i64>) -> Result<Pieces<'a>, Error> {
+        let content_type = parts.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        refuse_form(content_type.unwrap_or_default(), &[])?;
         let is_compressed = parts.headers.contains_key(header::CONTENT_ENCODING);
         let decoder = is_compressed.then(|| Decoder::of(&parts.headers, DECOMPRESSED_STEP_BYTES_MAX)).transpose()?;
         Ok(Pieces {
@@ -45,12 +55,39 @@ impl Pieces<'_> {
             arrived: 0,
             length,
             has_ended: false,
+            content_type: content_type.map(String::from),
+            file_digest: None,
+            compressed_digest: None,
         })
+    }
+
+    /// Starts to compute SHA-256 digests. `before` has been given the content that precedes the body.
+    pub fn continue_digest(&mut self, before: Sha256) {
+        self.file_digest = Some(before);
+        self.compressed_digest = self.decoder.is_some().then(Sha256::new);
+    }
+
+    /// Returns those digests in base64. RFC 9530 defines `Repr-Digest` over the compressed bytes, but a sender that
+    /// compresses in a lower layer knows only the digest of its file, so either is accepted.
+    pub fn take_digests(&mut self) -> Vec<String> {
+        let digests = [self.file_digest.take(), self.compressed_digest.take()];
+        digests.into_iter().flatten().map(|digest| STANDARD.encode(digest.finalize())).collect()
     }
 
     /// Returns the next piece and whether it is the last. Only the last piece may be short or empty. This method
     /// is cancel-safe.
     pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
+        let (piece, is_last) = self.split_next().await?;
+        if let Some(content_type) = self.content_type.take() {
+            refuse_form(&content_type, &piece)?;
+        }
+        if let Some(digest) = &mut self.file_digest {
+            digest.update(&piece);
+        }
+        Ok((piece, is_last))
+    }
+
+    async fn split_next(&mut self) -> Result<(Vec<u8>, bool), Error> {
         loop {
             if self.buffer.len() > PIECE_BYTES {
                 return Ok((self.buffer.split_to(PIECE_BYTES).to_vec(), false));
@@ -80,6 +117,9 @@ impl Pieces<'_> {
         // Trailers are ignored.
         if let Ok(data) = frame.into_data() {
             self.arrived += data.len() as i64;
+            if let Some(digest) = &mut self.compressed_digest {
+                digest.update(&data);
+            }
             match self.decoder {
                 Some(_) => self.compressed = data,
                 None => self.buffer.extend_from_slice(&data),

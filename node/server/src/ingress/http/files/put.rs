@@ -1,6 +1,7 @@
 //! Uploads a file in pieces, so that it is never in memory as a whole. A compressed body is stored decompressed.
 
 use super::pieces::Pieces;
+use super::resume::{self, Checked};
 use super::window::{self, Destination};
 use super::{Conditions, FileTarget, PART_TIMEOUT, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
 use crate::ingress::IngressState;
@@ -12,7 +13,9 @@ use axum::response::Response;
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use sdk::blob::WRONG_PLACE;
-use service_file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
+use sdk::public::Served;
+use sdk::resume::{Check, Declared};
+use service_file::{CheckUploadRequest, DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -75,6 +78,7 @@ async fn receive_file(
     if at.saturating_add(length.unwrap_or(0)) as u64 > FILE_BYTES_MAX {
         return Err(TOO_LARGE.refuse(format!("file over {FILE_BYTES_MAX} bytes")).at("file.upload"));
     }
+    let declared = resume::declared(parts, length.map(|length| at + length))?;
     let _permit = ingress.gate.enter(Counted::Upload, 0).map_err(|error| error.at("file.upload"))?;
     let (name, is_named) = match upload {
         RequestId::Caller(name) => (name, true),
@@ -100,7 +104,7 @@ async fn receive_file(
     }
     *is_reading = true;
     let stored = match progress.version {
-        0 => upload.store_pieces(&mut pieces).await.map_err(|error| error.at("file.upload"))?,
+        0 => upload.store_pieces(&mut pieces, declared).await.map_err(|error| error.at("file.upload"))?,
         // This is a retry after a lost response. The same content is not stored again.
         _ if at == 0 && pieces.digest().await? == progress.digest => progress,
         _ if at == 0 => {
@@ -127,8 +131,13 @@ fn check(parts: &Parts) -> Result<(), Error> {
 }
 
 impl Upload {
-    async fn store_pieces(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
+    async fn store_pieces(&mut self, pieces: &mut Pieces<'_>, mut declared: Declared) -> Result<UploadResponse, Error> {
+        if self.is_named {
+            declared = resume::declare(&*self, self.at, declared).await?;
+        }
+        resume::start_digest(&*self, &declared, self.at, pieces).await?;
         let last = window::store_all_but_last(&self.ingress.gate, pieces, self.at, &*self).await?;
+        resume::verify(&*self, &declared, &last, pieces.take_digests()).await?;
         let if_version = self.conditions.if_version(&self.ingress, &self.target).await?;
         // Resending a stored piece changes nothing, so only the last piece needs a request id. With that id, a retry
         // that follows the same content does not complete the upload a second time. The id is derived from the upload's
@@ -151,6 +160,18 @@ impl Upload {
 
     async fn send(&self, request: UploadRequest, id: RequestId) -> Result<UploadResponse, Error> {
         self.target.call(&self.ingress, &request, id).await
+    }
+}
+
+impl Checked for Upload {
+    async fn check(&self, check: Check) -> Result<Served, Error> {
+        // An upload without a name starts at 0 and is discarded when it is dropped. Its caller may not be admitted yet.
+        if !self.is_named {
+            return Ok(Served::default());
+        }
+        let (project, path) = (self.target.project.clone(), self.target.path.clone());
+        let request = CheckUploadRequest { project, path, upload: self.name.clone(), check };
+        self.target.call_internal(&self.ingress, &request).await
     }
 }
 
@@ -196,7 +217,7 @@ impl Drop for Upload {
     }
 }
 
-/// Reports how much of an upload has arrived and whether it is complete. The status is 404 if nothing has arrived.
+/// Reports from where an upload must be resumed and whether it is complete. The status is 404 if nothing has arrived.
 pub(super) async fn upload_progress(
     ingress: &IngressState,
     target: &FileTarget,
@@ -207,7 +228,8 @@ pub(super) async fn upload_progress(
     let UploadResponse { received, version, .. } = target.call(ingress, &request, RequestId::None).await?;
     let is_known = received > 0 || version > 0;
     let mut response = empty(if is_known { StatusCode::NO_CONTENT } else { StatusCode::NOT_FOUND });
-    response.headers_mut().insert(UPLOAD_OFFSET, received.into());
+    let offset = if version > 0 { received.unsigned_abs() } else { resume::offset(received.unsigned_abs()) };
+    response.headers_mut().insert(UPLOAD_OFFSET, offset.into());
     let complete = HeaderValue::from_static(if version > 0 { "?1" } else { "?0" });
     response.headers_mut().insert(UPLOAD_COMPLETE, complete);
     Ok(response)

@@ -4,6 +4,7 @@
 use super::{Reading, RouteCall, value};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::http::files::pieces::Pieces;
+use crate::ingress::http::files::resume::{self, Checked};
 use crate::ingress::http::files::window::{self, Destination};
 use crate::ingress::http::files::{UPLOAD_COMPLETE, UPLOAD_OFFSET, empty, number};
 use crate::limiter::Counted;
@@ -13,6 +14,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use sdk::blob::PIECE_BYTES;
 use sdk::public::Served;
+use sdk::resume::Check;
 use wire::Error;
 use wire::error::reasons::BAD_BODY;
 use wire::rpc::RequestId;
@@ -22,16 +24,30 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     let completes = completes(parts, length)?;
     let _permit = route_call.ingress.gate.enter(Counted::Upload, 0)?;
     // Check the upload before reading the body, so that a client that waits for `100 Continue` sends nothing in vain.
-    route_call.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
-    route_call.call_once(DEADLINE_DEFAULT).await?;
+    let at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
     let mut pieces = Pieces::of(body, parts, length)?;
-    let last =
-        window::store_all_but_last(&route_call.ingress.gate, &mut pieces, route_call.visit.at, &route_call).await?;
+    let end = length.filter(|_| completes).map(|length| at.saturating_add(length));
+    let declared = resume::declare(&route_call, at, resume::declared(parts, end)?).await?;
+    if completes {
+        resume::start_digest(&route_call, &declared, at, &mut pieces).await?;
+    }
+    let last = window::store_all_but_last(&route_call.ingress.gate, &mut pieces, at, &route_call).await?;
+    if completes {
+        resume::verify(&route_call, &declared, &last, pieces.take_digests()).await?;
+    }
     (route_call.visit.at, route_call.visit.content, route_call.visit.is_last) = (last.at, last.content, completes);
     // Only the piece that completes the upload needs a request id, because the others are safe to repeat. A generated
     // id contains a space, so it cannot collide with an id that a caller chose.
     let id = if completes { actors::call_id::CallId::generated(rand::random()).into() } else { RequestId::None };
     progress(&route_call.call_with_retries(route_call.request()?, id).await?)
+}
+
+impl Checked for RouteCall {
+    async fn check(&self, check: Check) -> Result<Served, Error> {
+        let mut visit = self.visit.clone();
+        visit.check = Some(check);
+        self.call_with_retries((self.found.routed.request)(&visit)?.into(), RequestId::None).await
+    }
 }
 
 impl Destination for RouteCall {
@@ -79,8 +95,11 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     }
 }
 
+/// Reports from where an upload must be resumed and whether it is complete.
 pub async fn upload_progress(route_call: RouteCall) -> Result<Response, Error> {
-    progress(&route_call.call_once(DEADLINE_DEFAULT).await?)
+    let served = route_call.call_once(DEADLINE_DEFAULT).await?;
+    let size = if served.etag.is_empty() { resume::offset(served.size) } else { served.size };
+    progress(&Served { size, ..served })
 }
 
 /// Reports the progress of an upload. Only a complete upload has an ETag.

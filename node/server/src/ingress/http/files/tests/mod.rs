@@ -14,7 +14,7 @@ use http_body_util::BodyExt;
 use sdk::Sandbox;
 use sdk::blob::PIECE_BYTES;
 use sdk::runtime::pipe;
-use services::file::{self, DeleteRequest, DownloadRequest, SaveRequest, UploadRequest};
+use services::file::{self, CheckUploadRequest, DeleteRequest, DownloadRequest, SaveRequest, UploadRequest};
 use std::io;
 use std::sync::Arc;
 use wire::Error;
@@ -30,6 +30,7 @@ impl Files {
     fn answer(&self, call: Call) -> Result<Answer, Error> {
         match call.endpoint.name {
             "Upload" => self.reply::<UploadRequest>(&call.body),
+            "CheckUpload" => self.reply::<CheckUploadRequest>(&call.body),
             "Save" => self.reply::<SaveRequest>(&call.body),
             "Delete" => self.reply::<DeleteRequest>(&call.body),
             "Download" => {
@@ -127,10 +128,10 @@ async fn an_interrupted_upload_can_be_resumed() {
     assert_eq!((code, send(&ingress, "GET", path, &[], "").await.0), (400, 404));
     let (code, headers, _) = send(&ingress, "HEAD", path, &[key], "").await;
     let at = headers["upload-offset"].to_str().unwrap().to_string();
-    assert_eq!((code, at.as_str()), (204, (2 * PIECE_BYTES).to_string().as_str()));
+    assert_eq!((code, at.as_str()), (204, PIECE_BYTES.to_string().as_str()));
     let wrong = [key, ("upload-offset", "786432")];
     assert_eq!(send(&ingress, "PUT", path, &wrong, "x").await.0, 409);
-    let rest = bytes[2 * PIECE_BYTES..].to_vec();
+    let rest = bytes[PIECE_BYTES..].to_vec();
     let (code, _, body) = send(&ingress, "PUT", path, &[key, ("upload-offset", &at)], rest).await;
     assert_eq!(code, 200, "{}", String::from_utf8_lossy(&body));
     assert!(send(&ingress, "GET", path, &[], "").await.2 == bytes);

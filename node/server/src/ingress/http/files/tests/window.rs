@@ -131,8 +131,8 @@ async fn another_file_under_the_key_of_an_interrupted_upload_adds_nothing_to_it(
     assert_eq!(send(&ingress, "PUT", PATH, &key, broken_after(marked(0..4))).await.0, 400);
     // The other file begins in the same way. Its fifth piece would fit at the end of the interrupted upload.
     assert_eq!(send(&ingress, "PUT", PATH, &key, marked([0, 1, 2, 9, 9, 9])).await.0, 409);
-    let at = (4 * PIECE_BYTES).to_string();
+    let at = (3 * PIECE_BYTES).to_string();
     assert_eq!(send(&ingress, "HEAD", PATH, &key, "").await.1["upload-offset"], at.as_str());
-    assert_eq!(send(&ingress, "PUT", PATH, &[key[0], ("upload-offset", &at)], marked(4..8)).await.0, 200);
+    assert_eq!(send(&ingress, "PUT", PATH, &[key[0], ("upload-offset", &at)], marked(3..8)).await.0, 200);
     assert!(send(&ingress, "GET", PATH, &[], "").await.2 == marked(0..8));
 }
