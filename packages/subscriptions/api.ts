@@ -169,7 +169,7 @@ export const ForgetUser: Handlers["ForgetUser"] = async ({ user }) => {
     await refresh(user);
   } catch (error) {
     // Only the owner can put these right.
-    if (isRefusal(error, "customer_missing") || isRefusal(error, "has_other_products")) throw error;
+    if (["customer_missing", "has_other_products", "missing_permission"].some((reason) => isRefusal(error, reason))) throw error;
     console.warn("The deletion at Stripe will be tried again within an hour:", error);
   }
   return {};
@@ -426,6 +426,10 @@ function idempotencyKey({ nonce, stripe_id, session }: Customer, parameters: For
 
 const statusOf = (error: unknown) => (error as { status?: number }).status;
 
+/** Without a permission, the plan cannot be decided. The refusal ends the transaction, so the stored plan stays. */
+const missingPermission = (permission: string) =>
+  new Refusal("missing_permission", `The owner must give STRIPE_KEY the permission to read ${permission} at Stripe.`);
+
 /** Stripe still returns a deleted customer, so a 404 means that the key belongs to another account or mode. */
 function getCustomer(id: string) {
   return stripe<StripeCustomer & { deleted?: true }>("GET", `customers/${id}`).catch((error) => {
@@ -438,13 +442,14 @@ async function existsAtStripe({ stripe_id }: Customer) {
   return stripe_id ? !(await getCustomer(stripe_id)).deleted : false;
 }
 
-/** Returns the id of a price's product, unless Stripe lacks the price or a restricted key may not read it. */
+/** Returns the id of a price's product, unless Stripe lacks the price, which then belongs to no product. */
 async function getProduct(price: string) {
   try {
     return idOf((await stripe<Item["price"]>("GET", `prices/${encodeURIComponent(price)}`)).product);
   } catch (error) {
-    if (statusOf(error) !== 403 && statusOf(error) !== 404) throw error;
-    console.warn(`The product of the price ${price} is unknown:`, error);
+    if (statusOf(error) === 403) throw missingPermission("Prices");
+    if (statusOf(error) !== 404) throw error;
+    return undefined;
   }
 }
 
@@ -472,13 +477,11 @@ async function searchCustomers(user: string) {
 /** Returns the customer's subscriptions, newest first. */
 async function listSubscriptions(customer: Customer) {
   if (!customer.stripe_id || !(await existsAtStripe(customer))) return [];
-  const filter = { customer: customer.stripe_id, status: "all", limit: "100" };
-  const list = async (form: Form) => (await stripe<{ data: Subscription[] }>("GET", "subscriptions", form)).data;
-  return list({ ...filter, "expand[0]": "data.latest_invoice" }).catch((error) => {
-    if (statusOf(error) !== 403) throw error;
-    console.warn("STRIPE_KEY may not read invoices, so every active subscription counts as paid.");
-    return list(filter);
+  const filter = { customer: customer.stripe_id, status: "all", limit: "100", "expand[0]": "data.latest_invoice" };
+  const { data } = await stripe<{ data: Subscription[] }>("GET", "subscriptions", filter).catch((error) => {
+    throw statusOf(error) === 403 ? missingPermission("Subscriptions and Invoices") : error;
   });
+  return data;
 }
 
 async function openSession(customer: Customer) {

@@ -393,10 +393,9 @@ export const actionsInTheDashboardNeitherDowngradeAPayerNorTouchAnotherProduct =
     t.equal(stripe.customers.filter(({ metadata }) => metadata), []);
   });
 
-export const aNewPriceAppliesAfterSetPlanEvenWithARestrictedKey = (t: Test) =>
+export const aNewPriceAppliesAfterSetPlan = (t: Test) =>
   t.withoutFaults(async () => {
     const { stripe, owner, deliver, checkout, state } = await open(t);
-    stripe.refusals.set("/prices/", 403).set("latest_invoice", 403);
     stripe.pay(await checkout("max"));
     await deliver();
     stripe.change({ items: items("price_team") });
@@ -405,6 +404,29 @@ export const aNewPriceAppliesAfterSetPlanEvenWithARestrictedKey = (t: Test) =>
     await owner.setPlan({ id: "team", name: "Team", price: "price_team", entitlements: {} });
     await t.advance("61m");
     t.equal(await state(), "team active");
+  });
+
+export const aKeyWithoutAPermissionChangesNoPlan = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, owner } = await open(t);
+    const rows: [refused: string, permission: string, change: Change, plan: string][] = [
+      ["/prices/", "Prices", { items: items("price_pro_2028") }, "pro"],
+      ["latest_invoice", "Invoices", invoice("void", "subscription_create"), "free"],
+    ];
+    for (const [refused, user, change, plan] of rows) {
+      stripe.pay((await owner.checkout({ user, plan: "max", return_url })).url);
+      await owner.refresh({ user });
+      stripe.change(change);
+      stripe.refusals.set(refused, 403);
+      for (const call of [() => owner.refresh({ user }), () => owner.cancel({ user })]) {
+        const { message } = await t.rejects(call(), "missing_permission");
+        t.ok(message.includes(user), message);
+      }
+      t.equal((await owner.status({ user })).plan, "max");
+      stripe.refusals.clear();
+      await owner.refresh({ user });
+      t.equal((await owner.status({ user })).plan, plan);
+    }
   });
 
 export const aCustomerThatStripeLacksIsReportedAndCanBeLinkedAgain = (t: Test) =>
