@@ -23,7 +23,7 @@ export interface TestOf<Client> {
   as(user: { id: string } | null): Client;
   /** Creates a user whose id is `name`. By default the address is `NAME@example.com`, and the user has proved it. */
   createUser(name: string, options?: { email?: string; verified?: boolean }): Promise<TestUser>;
-  /** Sends a request to a public URL, which is `/fn/NAME/PATH` or `http://APP.localhost/PATH`. It is repeated if its response is lost. */
+  /** Sends a request to a public URL, which is `/fn/NAME/PATH`, `http://APP.localhost/PATH` or a link that a service has returned. It is repeated if its response is lost. */
   fetch(url: string, init?: RequestInit & { /** The user who is signed in at the app. */ as?: { id: string } | null }): Promise<Response>;
 
   /** Waits for promises or functions that run at the same time. A failed call is an outcome, and any other error is thrown. */

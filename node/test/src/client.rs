@@ -2,6 +2,7 @@
 
 use super::chance::Fault;
 use super::executor::Role;
+use super::routes;
 use super::shards::PUBLIC_URL;
 use super::timeline::{self, quote};
 use super::world::World;
@@ -64,15 +65,15 @@ pub struct Request {
     pub id: Option<String>,
 }
 
-/// A request to the public URL of a function or an app.
+/// A request to the public URL of a function or an app, or to a link of a service.
 #[derive(Deserialize)]
 pub struct Visit {
-    service: String,
+    pub service: String,
     name: String,
-    method: String,
-    path: String,
-    headers: Vec<(String, String)>,
-    body: Bytes,
+    pub method: String,
+    pub path: String,
+    pub headers: Vec<(String, String)>,
+    pub body: Bytes,
     /// The id of the user whose access token the request carries.
     user: Option<String>,
 }
@@ -228,7 +229,17 @@ impl Client {
 
     /// Calls an internal endpoint, as the node itself does.
     async fn inside(&self, account: &str, endpoint: Endpoint, body: Vec<u8>) -> Result<Answer> {
-        let (account, request_id, deadline) = (account.into(), RequestId::None, self.world.instant() + ATTEMPT_TIME);
+        self.inside_with_id(account, endpoint, body, RequestId::None).await
+    }
+
+    pub async fn inside_with_id(
+        &self,
+        account: &str,
+        endpoint: Endpoint,
+        body: Vec<u8>,
+        request_id: RequestId,
+    ) -> Result<Answer> {
+        let (account, deadline) = (account.into(), self.world.instant() + ATTEMPT_TIME);
         let (trace, body) = (Default::default(), body.into());
         self.world.dispatch(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false }).await
     }
@@ -257,6 +268,12 @@ impl Client {
         let client = self.clone();
         self.spawn(leaves, async move {
             let (world, body) = (client.world.clone(), quote(&String::from_utf8_lossy(&visit.body.0)));
+            if visit.service == routes::SERVICE {
+                world.note(&format!("a visitor sends {} {} {body}", visit.method, visit.path));
+                let response = routes::answer(&client, visit).await?;
+                world.note(&format!("the visitor gets {}", response.status));
+                return Ok(response);
+            }
             world.note(&format!(
                 "a visitor sends {} {} to {} {} {body}",
                 visit.method, visit.path, visit.service, visit.name
@@ -321,15 +338,15 @@ impl Request {
 }
 
 #[derive(Clone, Copy)]
-struct Attempts {
+pub struct Attempts {
     /// Whether the call writes. Only then is it repeated by faults, because repeating a read cannot reveal a bug.
-    writes: bool,
+    pub writes: bool,
     /// Whether the node finishes an attempt whose caller has left.
-    goes_on: bool,
+    pub goes_on: bool,
 }
 
 /// Makes attempts until one has a final answer.
-async fn retry<T: Send + 'static>(
+pub async fn retry<T: Send + 'static>(
     world: &World,
     Attempts { writes, goes_on }: Attempts,
     attempt: impl Fn() -> BoxFuture<'static, Result<T>>,

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | [`runner`] | the loaded project, and the loop over seeds |
 //! | [`session`] | the test as a guest, and the requests of `harness.js` |
-//! | [`client`], [`gateway`] | the calls of users, with their retries; the calls of guests |
+//! | [`client`], [`routes`], [`gateway`] | the calls of users, with their retries; their visits to links; the calls of guests |
 //! | [`world`], [`router`], [`shards`], [`installations`] | the simulated cluster |
 //! | [`guests`], [`outside`], [`model`] | scripts under the virtual clock; outbound requests; the stand-in for `ai` |
 //! | [`findings`], [`redeploy`] | failed runs, dead letters and changed values; deploys during a test |
@@ -26,6 +26,7 @@ mod outside;
 mod redeploy;
 mod retain;
 mod router;
+mod routes;
 pub mod runner;
 pub mod session;
 mod shards;

@@ -18,6 +18,8 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Kind, installation};
 
+pub use super::http::files::envelope::refuse_form;
+
 /// A call of an authenticated caller.
 pub struct Request {
     /// The caller's account. For an installation's code, it is the installation's.

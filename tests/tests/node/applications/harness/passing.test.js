@@ -66,3 +66,23 @@ export const sqlReadsTheSimulatedRecords = async (t) => {
   const answers = await Promise.all([1, 2, 3].map(() => t.owner.db.sql({ sql: "SELECT _record ->> 'n' FROM scores" })));
   t.equal(answers.map(({ rows }) => rows[0][0]), [7, 7, 7]);
 };
+
+export async function linksCanBeFollowed(t) {
+  const content = "0123456789".repeat(30_000);
+  const { url } = await t.owner.space.upload({ name: "a/b.txt" });
+  const form = new FormData();
+  form.set("file", new Blob([content]));
+  const put = async (to, body) => (await t.fetch(to, { method: "PUT", body })).status;
+  t.equal([await put(url, form), await put(url.replace("b.txt", "c.txt"), "x"), await put(url, content), await put(url, "x")], [400, 403, 200, 409]);
+
+  const link = await t.owner.space.download({ name: "a/b.txt", expires_in: 3600 });
+  t.ok((await (await t.fetch(link.url)).text()) === content, "the download is the upload");
+  await t.advance("61m");
+  t.equal((await t.fetch(link.url)).status, 403);
+
+  const picture = await t.owner.image.upload({ name: "dot.gif", base64: "R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=" });
+  t.equal((await t.fetch(picture.url)).headers.get("content-type"), "image/gif");
+  await t.owner.image.setRules({ rules: [{ prefix: "", read: "users" }] });
+  t.equal((await t.fetch(picture.url)).status, 404);
+  await t.rejects(t.fetch("/nothing/here"), "no_such_endpoint");
+}
