@@ -15,8 +15,8 @@ const STRIDE = 6;
 const NAME = "model";
 /** No program asks for more unmarked steps, sleeps and waits after a cancellation. */
 const REMEDIES_MAX = 4;
-const LATE_STEP = /"([^"]+)" was requested after the cancellation/;
-const OPEN_WAIT = /"([^"]+)" still has an open wait.*waitFor\(\[/;
+const UNDECIDED = /"([^"]+)" (?:was requested after the cancellation|was interrupted by the cancellation|has not undone its steps)/;
+const OPEN_WAIT = /"([^"]+)" (?:still has an open wait|has gone to a wait that had lost).*waitFor\(\[/;
 const UNUSED = "without using these signals";
 
 let lastId = 0;
@@ -66,7 +66,7 @@ async function applyRemedy(t, remedy, ids) {
   const remaining = new Set(ids);
   for (let round = 0; round < REMEDIES_MAX && remaining.size; round++) {
     for (const id of remaining) {
-      const step = LATE_STEP.exec((await workflow(NAME, id).status()).error)?.[1];
+      const step = UNDECIDED.exec((await workflow(NAME, id).status()).error)?.[1];
       if (step) await workflow.retry({ name: NAME, id, [remedy]: [step] });
       else remaining.delete(id);
     }
@@ -76,7 +76,7 @@ async function applyRemedy(t, remedy, ids) {
 
 /** @param {any} run The status of a run. @param {Received[]} effects @returns {Outcome} */
 function outcomeOf(run, effects) {
-  const blamed = (LATE_STEP.exec(run.error) ?? OPEN_WAIT.exec(run.error))?.[1];
+  const blamed = (UNDECIDED.exec(run.error) ?? OPEN_WAIT.exec(run.error))?.[1];
   const warning = run.warnings.find((/** @type {string} */ text) => text.includes(UNUSED)) ?? "";
   return { ...run, effects, blamed, unused: ["a", "b"].filter((name) => warning.includes(`"${name}"`)) };
 }

@@ -31,6 +31,7 @@ export const operations = {
   unmarked: { families: ["saga", "cleanup"], instants: ["undo"], every: 29, always: LATE },
   allow: { families: ["saga", "cleanup"], instants: ["undo"], remedy: "allow", except: /^child/, every: 59, always: LATE },
   skip: { families: ["saga", "cleanup"], instants: ["undo"], remedy: "skip", except: /^child/, every: 59, always: LATE },
+  markedSkip: { families: ["saga"], instants: ["undo"], marksCleanup: true, remedy: "skip", except: /^child/, every: 29 },
   secondUndo: { families: ["cleanup"], instants: ["undo", "undo2"], marksCleanup: true, every: 17 },
   undoAfterFailure: { families: ["charged"], instants: ["failure", "undo", "retry"], from: "failing", marksCleanup: true, every: 1 },
   removeSteps: { families: ["sequence", "branches"], instants: ["deploy"], from: "moreSteps", to: "plain", every: 53 },

@@ -18,6 +18,7 @@ import { programs } from "./programs.js";
  * @property {string} code The version of the code.
  * @property {() => number} now
  * @property {(effect: Effect) => unknown} send
+ * @property {(signal: string) => void} [abandon] Tells the oracle that the open waits for a signal have lost a race for good.
  * @property {(ms: number) => Promise<void>} delay A timer inside a step.
  */
 
@@ -59,6 +60,11 @@ export class Context {
   /** @param {string | string[]} signal @param {string} [instant] When it times out. @returns {Promise<unknown>} */
   wait(signal, instant) {
     return this.flow.waitFor(signal, instant ? { timeout: this.secondsUntil(instant), ...this.marks } : this.marks);
+  }
+
+  /** Declares that the program will not await its open waits for this signal again. @param {string} signal */
+  abandon(signal) {
+    this.platform.abandon?.(signal);
   }
 
   /**

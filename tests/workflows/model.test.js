@@ -9,6 +9,7 @@ export const undo = check("undo");
 export const unmarked = check("unmarked");
 export const allow = check("allow");
 export const skip = check("skip");
+export const markedSkip = check("markedSkip");
 export const secondUndo = check("secondUndo");
 export const undoAfterFailure = check("undoAfterFailure");
 export const removeSteps = check("removeSteps");

@@ -16,6 +16,8 @@ import { runProgram } from "./context.js";
  * @property {(value: unknown) => void} resolve
  * @property {(error: unknown) => void} reject
  * @property {Oracle} [child]
+ * @property {boolean} [isInterrupted] Whether it has made an attempt or is a failed child, and no retry has skipped it.
+ * @property {boolean} [isAbandoned] Whether it is a wait that has lost a race for good.
  */
 
 /** @type {(error: any) => boolean} */
@@ -53,6 +55,8 @@ export class Oracle {
   #arrivals = [];
   /** @type {{ name: string, value: unknown }[]} */
   #signals = [];
+  /** The names of the signals that have gone to abandoned waits. @type {string[]} */
+  #unseen = [];
   /** @type {"none" | "requested" | "thrown"} */
   #undo = "none";
   /** How the program has ended. @type {{ result?: unknown, restart?: Input, error?: unknown } | undefined} */
@@ -86,8 +90,9 @@ export class Oracle {
   retry(remedy) {
     const row = this.#unmarked().find(({ name }) => name === this.blamed);
     if (!row) return false;
-    if (remedy === "allow") row.isMarked = true;
-    else this.#throwAt(row);
+    if (remedy === "allow") Object.assign(row, { isMarked: true, state: row.isInterrupted ? "ready" : row.state });
+    else if (this.#undo === "thrown") this.#throwAt(row);
+    else row.isInterrupted = false;
     this.status = "running";
     this.blamed = "";
     return true;
@@ -110,6 +115,7 @@ export class Oracle {
     for (const row of this.#open().filter(({ child, state }) => child && state === "working")) {
       if (row.child.#advance()) return true;
       if (row.child.status === "running") continue;
+      row.isInterrupted = row.child.status === "failed";
       if (row.child.status === "completed") this.#finish(row, () => row.resolve(row.child.result));
       else this.#fail(row, new Error("the child has failed"));
       return true;
@@ -130,7 +136,9 @@ export class Oracle {
   #throw() {
     if (this.#undo !== "requested" || this.#isBusy() || this.#end) return false;
     const rows = this.#unmarked();
-    for (const row of rows) this.#throwAt(row);
+    const interrupted = rows.find((row) => row.isInterrupted);
+    if (interrupted) this.#blame(interrupted.name);
+    else for (const row of rows) this.#throwAt(row);
     return rows.length > 0;
   }
 
@@ -140,6 +148,7 @@ export class Oracle {
       const wait = this.#open().find((row) => takes(row, signal.name));
       if (!wait) continue;
       this.#signals.splice(index, 1);
+      if (wait.isAbandoned) this.#unseen.push(signal.name);
       this.#finish(wait, () => wait.resolve(resultOfWait(wait.name, signal)));
       return true;
     }
@@ -219,9 +228,11 @@ export class Oracle {
       sleep: (name, date = this.#timeIn(name), options = {}) => this.#ask("sleep", name, options, (row) => this.#endAt(row, Number(date))),
       waitFor: (name, options) => this.#waitFor(name, options),
       child: (name, _workflow, own, options = {}) => this.#ask("child", name, options, (row) => (row.child = new Oracle(this.#timeline, own))),
-      restart: (restart) => new Promise(() => (this.#end = { restart })),
+      restart: (restart) => new Promise(() => (this.#unseen.length ? this.#blame(this.#unseen[0]) : (this.#end = { restart }))),
     };
-    runProgram(input, this.#timeline.platform(flow)).then(
+    /** @param {string} signal */
+    const abandon = (signal) => this.#open().forEach((row) => (row.isAbandoned ||= takes(row, signal)));
+    runProgram(input, { ...this.#timeline.platform(flow), abandon }).then(
       (result) => (this.#end = { result }),
       (error) => (this.#end = { error }),
     );
@@ -237,7 +248,7 @@ export class Oracle {
   /** @param {string | string[]} name @param {{ timeout?: number, cancellable?: boolean }} options */
   #waitFor(name, options) {
     const earlier = [...this.#rows].filter(({ after }) => after < this.#given);
-    const taken = [name].flat().find((signal) => earlier.some((row) => takes(row, signal)));
+    const taken = [name].flat().find((signal) => this.#unseen.includes(signal) || earlier.some((row) => takes(row, signal)));
     if (taken) this.#blame(taken);
     return this.#ask("wait", name, options, (row) => options.timeout === undefined || this.#endAt(row, this.#timeIn(options.timeout)));
   }
@@ -254,6 +265,7 @@ export class Oracle {
 
   /** @param {Row} row @param {Function} work @param {{ retries: number, backoff: number }} options @param {number} attempt */
   async #attempt(row, work, { retries, backoff }, attempt) {
+    row.isInterrupted = true;
     try {
       const result = await work({ attempt });
       this.#finish(row, () => row.resolve(result));

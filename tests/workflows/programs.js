@@ -36,6 +36,7 @@ for (const [name, wrap] of Object.entries(waits)) {
   const race = (isAbandoned) => async (c) => {
     const promise = wrap(c.wait("a", "timeout"), c);
     const winner = await Promise.race([promise, c.sleep("rival")]);
+    if (isAbandoned) c.abandon("a");
     await c.step("winner", winner);
     await c.sleep("resume");
     return [winner, await (isAbandoned ? c.wait("a") : promise)];
@@ -73,6 +74,7 @@ for (const where of ["before", "inside"]) {
 for (const isFound of [true, false]) {
   add("alone", `then, replaced after a step returns ${isFound}`, ["rival resume", "timeout resume", "a1"], async (c) => {
     await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
+    c.abandon("a");
     await c.sleep("resume");
     return Boolean(await c.step("check", isFound)) === isFound && c.wait("a");
   });
@@ -80,6 +82,7 @@ for (const isFound of [true, false]) {
 
 add("alone", "then, replaced if a result is large", ["rival resume", "timeout resume", "a1"], async (c) => {
   await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
+  c.abandon("a");
   await c.sleep("resume");
   return Number(await c.step("total", 500)) > 100 && c.wait("a");
 });
@@ -151,6 +154,7 @@ add("sequence", "caught failure", ["again", "a1"], async (c) => {
 add("branches", "restart", ["rival resume", "a1 a2"], async (c) => {
   if (c.input.carried) return c.step("second", [c.input.carried, await c.wait("a")]);
   const carried = await Promise.race([c.wait("a"), c.sleep("rival")]);
+  c.abandon("a");
   await c.sleep("resume");
   return c.flow.restart({ ...c.input, carried });
 });

@@ -1,15 +1,22 @@
 // Finds what an actor's message has done in vain. That fails the message.
 
-import { LossError, isRecord, notice } from "./stored.js";
+import { LossError, codeOf, isRecord } from "./stored.js";
 
 /** @param {string} name */
 const describeField = (name) => `this.${name} is changed, but every message gets a new instance. Keep it in this.state`;
 
 /**
- * Only the class's source suggests that a private field changes, so that never fails a message.
- * @param {string} name
+ * Refuses a class that has a private instance field, because nothing outside the class could see that it has changed.
+ * @param {Function} Class
  */
-export const noticePrivateField = (name) => notice(describeField(name));
+export function refusePrivateFields(Class) {
+  for (const [, isStatic, name] of codeOf(Class).matchAll(/(\bstatic\s*|(?<![.\w$]))(#[\p{ID_Continue}$]+)(?=\s*[=;}]|[ \t]*\r?\n(?!\s*\())/gu)) {
+    // Text in a regular expression can look like a declaration.
+    if (isStatic || !String(Class).includes(`.${name}`)) continue;
+    const remedy = "Keep it in this.state. For a constant or a temporary value, use a variable";
+    throw new LossError(`${Class.name} has the private field ${name}, but every message gets a new instance. ${remedy}`);
+  }
+}
 
 /**
  * Throws for a change that the next message would not see.

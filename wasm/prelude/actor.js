@@ -1,13 +1,12 @@
 // Runs the classes of the `actor` service. A request is one turn: an actor's state and its waiting messages. The
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
-import { keepUndefined } from "../../client/typescript/ids.js";
-import { noticePrivateField, refuseLostChanges } from "./actor-losses.js";
+import { refuseLostChanges, refusePrivateFields } from "./actor-losses.js";
 import { describe } from "./console.js";
-import { jsonOf } from "./encoding.js";
 import { afterJobs, cancelLostTimers, hasTimers, host, unhandled } from "./host.js";
+import { jsonOf, requestOf } from "./json.js";
 import { checkedOptions } from "./refusal-options.js";
-import { LossError, changedPrivateFields, isRecord, store, toJson, watchFields } from "./stored.js";
+import { LossError, isRecord, store, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
@@ -28,7 +27,7 @@ const LIST_MAX = 1000;
  * @typedef {{ turn: Turn, message: Message, env: object, effects: Effects, writes: Writes, earlier: Writes, cleared?: string }} Scope
  * `cleared` is the JSON text of the state at the time when the message has called `clear`.
  */
-/** @typedef {{ Class: any, root: unknown, methods: string[], privateFields: string[] }} Prepared */
+/** @typedef {{ Class: any, root: unknown, methods: string[] }} Prepared */
 
 /** The script's classes by name. @type {Map<string, Prepared>} */
 const prepared = new Map();
@@ -126,7 +125,7 @@ class Actor {
    */
   call(service, endpoint, request = {}, { reply, context } = {}) {
     const names = { service: text(service, "a service"), endpoint: text(endpoint, "an endpoint") };
-    request = keepUndefined(service, endpoint, request);
+    request = requestOf(service, endpoint, request);
     if (context !== undefined) store(context, "a call's context");
     const call = { ...names, request, reply: reply === undefined ? "" : ownMethod(this, reply), context };
     scopeOf(this).effects.calls.push(toJson(call, "a call"));
@@ -310,6 +309,7 @@ function refuseLosses(Class, name) {
     const remedy = 'If older states need no change, write "upgrade(state) { return state; }"';
     throw new TypeError(`${name} has version ${Class.version}, so it needs an upgrade method. ${remedy}`);
   }
+  for (const { constructor } of ownPrototypes(Class.prototype)) refusePrivateFields(constructor);
   addMembers(ownPrototypes(Class.prototype).at(-1));
   try {
     store(new Class().state, `the initial state of ${name}`);
@@ -382,9 +382,7 @@ function problemOf(error) {
 
 /** @param {any} Class @returns {Prepared} */
 function prepare(Class) {
-  const prototypes = ownPrototypes(Class.prototype);
-  const privateFields = prototypes.flatMap(({ constructor }) => changedPrivateFields(constructor));
-  return { Class, root: prototypes.at(-1), methods: methodsOf(Class.prototype), privateFields };
+  return { Class, root: ownPrototypes(Class.prototype).at(-1), methods: methodsOf(Class.prototype) };
 }
 
 /**
@@ -410,9 +408,8 @@ function printEffects({ effects, writes }) {
  * Every message passes through this function and `handle`, so they avoid iterators, which are slow in the engine.
  * @param {Prepared} prepared @param {Turn} turn @param {object} env
  */
-async function runTurn({ Class, root, methods, privateFields }, turn, env) {
+async function runTurn({ Class, root, methods }, turn, env) {
   addMembers(root);
-  privateFields.forEach(noticePrivateField);
   const started = turn.messages.length > 1 ? Date.now() : 0;
   /** @type {Writes} */
   const earlier = new Map();

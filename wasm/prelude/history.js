@@ -24,7 +24,7 @@
  * @property {Kind} kind
  * @property {string} name
  * @property {{ signal?: string, any_of?: string[], is_protected?: boolean }} fields What the service needs to begin it.
- * @property {(row: Row) => void} settle
+ * @property {(row: Partial<Row>) => void} settle
  * @property {number} [after]
  * @property {Row} [row]
  */
@@ -75,6 +75,11 @@ export class History {
     } else if (!this.asked.has(key)) {
       this.#unasked.set(key, row);
     }
+  }
+
+  /** Returns whether the run has a row that the function has yet to ask for. @param {string} key */
+  isStored(key) {
+    return this.#unasked.has(key);
   }
 
   /** @param {Entry} entry */

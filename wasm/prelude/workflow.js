@@ -10,6 +10,7 @@
 
 import { StepError, StepMistake, isCancellation, stepErrorOf, textOf, unawaitedFailure } from "./failures.js";
 import { DAY, inputOf, known, nameOf, resultOf, secondsOf, signalsOf, timeoutOf } from "./flow-options.js";
+import { Races } from "./flow-races.js";
 import { runStep } from "./flow-step.js";
 import { History, keyOf } from "./history.js";
 import { host, unhandled } from "./host.js";
@@ -25,9 +26,8 @@ const CHECKPOINT_FROM_STEPS = 8;
 /** The service starts at most this many steps at a time. */
 const PARALLEL_STEPS_MAX = 16;
 const WARNINGS_MAX = 5;
-const UNREPEATABLE =
-  "the script's top level uses the time, random values or a call, or the workflow measures real time outside a step. " +
-  "Each replay gets other values, so steps can run twice if their names or conditions depend on them. If so, move that code into a step";
+/** How many sleeps and waits in a row a search for the work behind them passes. */
+const PAUSES_MAX = 8;
 const RETRIES_MAX = 20;
 const CONCURRENCY_MAX = 1000;
 
@@ -48,8 +48,12 @@ const CONCURRENCY_MAX = 1000;
  * @property {Attempt | null} step
  */
 
-/** The function has asked for a signal that an earlier wait would take. */
+/** An earlier wait would take, or has taken, a signal that the function expects. */
 class OpenWaitError extends Error {}
+
+const RACE_ADVICE = 'Await that promise again, or replace a race with flow.waitFor(["a", "b"], { timeout })';
+/** @type {(what: string, signal: string) => OpenWaitError} */
+const unseenSignal = (what, signal) => new OpenWaitError(`${what}: the signal "${signal}" has gone to a wait that had lost a race. ${RACE_ADVICE}`);
 
 class Workflow {
   /** @param {Function} body @param {{ keep?: unknown, concurrency?: number, pinned?: unknown }} [options] */
@@ -109,6 +113,7 @@ class Replay {
   /** The `draws` of the rows whose results it has got for the first time, by their keys. @type {[string, number][]} */
   #draws = [];
   history = new History();
+  races = new Races();
 
   /** @param {RunRequest} request */
   constructor(request) {
@@ -179,7 +184,33 @@ class Replay {
     if (row.draws !== null) this.environment.random.seek(row.draws);
     if (row.kind === "step") this.#steps.delete(row.name);
     this.environment.now = Math.max(this.environment.now, row.time);
+    this.races.nextResult();
     entry.settle(row);
+  }
+
+  /**
+   * Returns the keys of the sleeps, waits and children that a step or a child would follow, although the function has ended
+   * without awaiting anything since it asked for them. The search gives them results, so the replay is useless afterwards.
+   */
+  async findUnreachedWork() {
+    if (!this.passedEnd || this.mistake) return [];
+    const { after: end } = this.passedEnd;
+    const { open } = this.history;
+    this.environment.isSilent = true;
+    const found = [];
+    for (const first of [...open.values()].filter(({ kind, after = 0 }) => kind !== "step" && after >= end)) {
+      let next = [first];
+      for (let pauses = 0; pauses < PAUSES_MAX && next.length; pauses++) {
+        const known = open.size;
+        for (const { fields, settle } of next) settle({ result: fields.any_of ? { signal: fields.any_of[0], value: true } : true });
+        await idle();
+        next = open.size > known ? [...open.values()].slice(known) : [];
+        if (!next.some(({ kind }) => kind === "step" || kind === "child")) continue;
+        found.push(keyOf(first));
+        break;
+      }
+    }
+    return found;
   }
 
   /** Returns an attempt's step, if the replay has reached it. @param {Attempt} attempt */
@@ -207,9 +238,10 @@ class Replay {
     }
     const unawaited = [...unhandled.values()].filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
-    const warnings = host("is_unrepeatable") ? [UNREPEATABLE] : [];
+    // The next call of the host would itself count as unrepeatable.
+    const isUnrepeatable = Boolean(host("is_unrepeatable"));
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
-    return { open, unawaited, warnings, draws: this.#draws, checkpoint: this.#checkpoint };
+    return { open, unawaited, is_unrepeatable: isUnrepeatable, draws: this.#draws, checkpoint: this.#checkpoint };
   }
 
   /** @param {unknown} given @param {unknown} work @param {object} options */
@@ -250,6 +282,8 @@ class Replay {
 
   /** Ends the function where it stands. @param {unknown} input */
   #restart(input) {
+    const dropped = this.end ? undefined : this.races.droppedSignal();
+    if (dropped) throw unseenSignal("flow.restart", dropped);
     this.end ??= { restart: inputOf(input, "flow.restart") };
     return new Promise(() => {});
   }
@@ -274,7 +308,12 @@ class Replay {
     const seconds = timeout === undefined ? null : secondsOf(timeout, "flow.waitFor: timeout");
     if (!this.passedEnd) this.#refuseOpenWait(signals);
     const named = Array.isArray(given) ? { any_of: signals } : { signal: name };
-    return this.#ask("signal", this.history.numbered("signal", name), { ...named, seconds, is_protected: cancellable === false });
+    const numbered = this.history.numbered("signal", name);
+    // A wait that is stored has been accepted, perhaps by an earlier release.
+    const isNew = !this.passedEnd && !this.history.isStored(`signal/${numbered}`);
+    const unseen = isNew && this.races.unseenSignals().find((signal) => signals.includes(signal));
+    if (unseen) throw unseenSignal("flow.waitFor", unseen);
+    return this.#ask("signal", numbered, { ...named, seconds, is_protected: cancellable === false });
   }
 
   /** Throws if a wait from before the last result would take one of these signals. @param {string[]} signals */
@@ -284,24 +323,27 @@ class Replay {
       if (after === this.history.place || row?.error) continue;
       const signal = signals.find((name) => name === fields.signal || fields.any_of?.includes(name));
       if (!signal) continue;
-      const advice = 'Await that promise again, or replace a race with flow.waitFor(["a", "b"], { timeout })';
-      throw new OpenWaitError(`flow.waitFor: the signal "${signal}" still has an open wait, which would take it. ${advice}`);
+      throw new OpenWaitError(`flow.waitFor: the signal "${signal}" still has an open wait, which would take it. ${RACE_ADVICE}`);
     }
   }
 
   /**
-   * @param {Kind} kind @param {string} name @param {object} fields
+   * @param {Kind} kind @param {string} name @param {Record<string, any>} fields
    * @returns {Promise<unknown>}
    */
   #ask(kind, name, fields) {
     if (this.history.asked.size >= STEPS_MAX) {
       throw new RangeError(`too many steps: a run may have ${STEPS_MAX} steps, sleeps and waits in total`);
     }
-    /** @type {(row: Row) => void} */
+    /** @type {import("./history.js").Entry["settle"]} */
     let settle = () => {};
     const promise = new Promise((resolve, reject) => {
-      settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
+      settle = ({ error, thrown, status, result }) => {
+        if (status === "completed") receive?.(fields.signal ?? Object(result).signal);
+        return error ? reject(new StepError(name, error, thrown)) : resolve(result);
+      };
     });
+    const receive = kind === "signal" ? this.races.addWait(promise) : undefined;
     this.history.ask({ kind, name, fields, settle });
     return promise;
   }
@@ -351,7 +393,8 @@ export async function answerWorkflowRequest(exports, body) {
   await replay.advance(request);
   if (!request.step) {
     const progress = JSON.stringify({ ...replay.progress(), differences: replay.history.differences(), keep_seconds: definition.keepSeconds });
-    const reply = `{"end":${endOf(replay)},${progress.slice(1)}`;
+    const end = endOf(replay);
+    const reply = `{"end":${end},"before_work":${JSON.stringify(await replay.findUnreachedWork())},${progress.slice(1)}`;
     unhandled.clear();
     return reply;
   }
@@ -360,5 +403,6 @@ export async function answerWorkflowRequest(exports, body) {
   if (replay.mistake || !step) return host("missed");
   replay.isInStep = true;
   replay.environment.release();
+  replay.races.release();
   return runStep(step, request.step, idle);
 }

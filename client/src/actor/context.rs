@@ -13,6 +13,8 @@ pub struct Context<A> {
     pub(super) rows: Rows,
     /// The first effect that could not be serialised. It fails the message.
     pub(super) failure: Option<Failure>,
+    /// The state at the time when the message has called `clear`.
+    pub(super) cleared_state: Option<Value>,
     class: PhantomData<fn() -> A>,
 }
 
@@ -80,7 +82,8 @@ pub struct CallError {
 
 impl<A: Class> Context<A> {
     pub(super) fn new(rows: Rows) -> Context<A> {
-        Context { envelope: Envelope::default(), effects: Effects::default(), rows, failure: None, class: PhantomData }
+        let (envelope, effects) = (Envelope::default(), Effects::default());
+        Context { envelope, effects, rows, failure: None, cleared_state: None, class: PhantomData }
     }
 
     /// Returns the actor's key.
@@ -159,10 +162,14 @@ impl<A: Class> Context<A> {
         self.effects.events.push(json!({"name": name, "data": data}));
     }
 
-    /// Ends the actor. The commit of this message deletes its state, rows, timers and events. Its messages and
-    /// calls are still made. Emitting an event is an error, and so is writing a row or setting a timer after this call.
-    /// The state is deleted even if the method changes it afterwards.
-    pub fn clear(&mut self) {
+    /// Ends the actor, as in `cx.clear(self)`. The commit of this message deletes its state, rows, timers and events.
+    /// Its messages and calls are still made. Emitting an event is an error, and so is changing the state, writing a
+    /// row or setting a timer after this call.
+    pub fn clear(&mut self, actor: &A)
+    where
+        A: Serialize,
+    {
+        self.cleared_state = Some(self.encode(actor));
         self.rows.is_cleared = true;
     }
 

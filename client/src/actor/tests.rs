@@ -68,13 +68,17 @@ impl Handle<Step> for Tally {
             "panic" => panic!("the test asked for this panic"),
             "nan" => self.count = f64::NAN,
             "wide" => cx.emit("wide", u128::MAX),
-            "clear" => cx.clear(),
+            "clear" => cx.clear(self),
+            "late change" => {
+                cx.clear(self);
+                self.count += 1.0;
+            }
             "late row" => {
-                cx.clear();
+                cx.clear(self);
                 cx.rows().put("a", 1)?;
             }
             "late timer" => {
-                cx.clear();
+                cx.clear(self);
                 cx.after(Duration::ZERO, Step { then: String::new() });
             }
             "delete" => cx.rows().delete("a"),
@@ -234,8 +238,8 @@ async fn clearing_ends_the_turn() {
 }
 
 #[tokio::test]
-async fn a_row_or_a_timer_after_clearing_fails_the_message() {
-    for then in ["late row", "late timer"] {
+async fn a_change_a_row_or_a_timer_after_clearing_fails_the_message() {
+    for then in ["late change", "late row", "late timer"] {
         let message = json!({"method": "step", "args": {"then": then}});
         let turn = serde_json::from_value(json!({"messages": [message]})).unwrap();
         let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));

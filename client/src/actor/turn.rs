@@ -38,7 +38,7 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
     let mut cx = Context::<A>::new(Rows::new(reader, A::NAME, key));
     let (began, mut outcomes, mut effects, mut bytes) = (Instant::now(), Vec::new(), 0, 0);
     for envelope in messages {
-        cx.envelope = envelope;
+        (cx.envelope, cx.cleared_state) = (envelope, None);
         let handled = catch_panic(handle(methods, &state, state_version, &mut cx)).await;
         let Effects { sends, timers, calls, events } = take(&mut cx.effects);
         let (written, clears_actor) = (take(&mut cx.rows.written), take(&mut cx.rows.is_cleared));
@@ -122,6 +122,9 @@ async fn handle<A: Actor>(
     let result = method(&mut actor, cx.envelope.args.take(), cx).await?;
     let unfit = |why| Failure::exception(format!("the new state cannot be stored as JSON and read back: {why}"));
     let state = serde_json::to_value(&actor).map_err(unfit)?;
+    if cx.cleared_state.as_ref().is_some_and(|cleared| *cleared != state) {
+        return Err(Failure::exception("the state is changed after clear(), which would delete it"));
+    }
     // A state that cannot be read back, for example because it has a NaN, would fail every later message.
     A::deserialize(&state).map_err(unfit)?;
     Ok((result, state))

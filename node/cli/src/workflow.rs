@@ -64,7 +64,7 @@ pub enum Verb {
         /// Run the failed steps without what their earlier attempts read and wrote
         #[arg(long)]
         afresh: bool,
-        /// Run this step although the code requested it after a cancellation; may be repeated
+        /// Run this step, about which the run's error asks for a decision; may be repeated
         #[arg(long, value_name = "STEP")]
         allow: Vec<String>,
         /// Do not run such a step; may be repeated

@@ -189,7 +189,7 @@ function oneRun(signal, address) {
     field("Retry even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
     upgradeField(),
     field("Forget what earlier attempts read and wrote", input({ name: "afresh", type: "checkbox" }), ""),
-    field("Steps to allow", editor("allow", 1, ""), "Steps that were requested after a cancellation, one on each line."),
+    field("Steps to allow", editor("allow", 1, ""), "Steps about which the run's error asks for a decision, one on each line."),
     field("Steps to skip", editor("skip", 1, ""), "Such steps that must not run."),
   ], ({ force, upgrade, afresh, allow, skip }) =>
     change("Retry", { force: Boolean(force), upgrade: Boolean(upgrade), afresh: Boolean(afresh), allow: names(allow), skip: names(skip) }));

@@ -12,7 +12,8 @@ use sdk::Json;
 use serde_json::json;
 use services::wallet;
 use services::workflow::{
-    CancelRequest, RetryAllRequest, SignalRequest, StartRequest, StatusRequest, StatusResponse, UpgradeRequest,
+    CancelRequest, RetryAllRequest, RetryRequest, SignalRequest, StartRequest, StatusRequest, StatusResponse,
+    UpgradeRequest,
 };
 
 pub async fn run(run: Run) -> Result<(), String> {
@@ -33,7 +34,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         while !run.leapt() {
             let found = status(&client, &id).await?;
             if found.status == "failed" {
-                must_succeed("a retry", client.call(RetryAllRequest::default().name(NAME.into())).await)?;
+                retry(&client, &found).await?;
             } else if found.status != "running" {
                 audit(&client, found).await?;
                 break;
@@ -67,6 +68,15 @@ async fn book(run: &Run, client: &Client, customer: &str) -> Result<Vec<String>,
         trips.push(id);
     }
     Ok(trips)
+}
+
+/// A child that has failed during the cancellation is given up, and the audit treats its charge as being in doubt.
+async fn retry(client: &Client, failed: &StatusResponse) -> Result<(), String> {
+    let skip = RetryRequest::default().name(NAME.into()).id(failed.id.clone()).skip(vec!["book".into()]);
+    if client.call(skip).await.is_ok() {
+        return Ok(());
+    }
+    must_succeed("a retry", client.call(RetryAllRequest::default().name(NAME.into())).await).map(drop)
 }
 
 async fn status(client: &Client, id: &str) -> Result<StatusResponse, String> {

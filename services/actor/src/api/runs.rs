@@ -239,10 +239,10 @@ api_types! {
     pub struct Remedies {
         /// Whether the failed steps begin with an empty journal.
         pub afresh: bool,
-        /// The steps that may run although they were requested after a cancellation.
+        /// The steps that wait for a decision and may run.
         #[schemars(transform = STEPS.on())]
         pub allow: Vec<String>,
-        /// The steps that get the cancellation instead.
+        /// The steps that wait for a decision and must not run.
         #[schemars(transform = STEPS.on())]
         pub skip: Vec<String>,
     }

@@ -21,6 +21,7 @@ const JOB: &str = "call";
 const CALL_TIME: Duration = Duration::from_secs(30);
 /// The maximum size of the result in a reply message. It leaves room for the call's `context`.
 const RESULT_BYTES_MAX: usize = 56 << 10;
+const RESULT_TOO_LARGE: Reason = Reason::too_large("result_too_large");
 /// The first delays between attempts. Then there is an attempt every hour, for a day.
 const RETRIES_MS: [u64; 14] =
     [100, 200, 500, 1000, 1000, 2000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 900_000];
@@ -98,10 +99,10 @@ fn keep_failed(
     if is_refused {
         // The old id would only return the refusal again.
         failed.id = tx.new_id();
-    } else {
-        protection::begin(tx, record.last_dead_letter, tx.now())?;
+        return tx.put_at(&FAILED_CALLS, &record.last_dead_letter, &failed);
     }
-    tx.put_at(&FAILED_CALLS, &record.last_dead_letter, &failed)
+    tx.put_at(&FAILED_CALLS, &record.last_dead_letter, &failed)?;
+    protection::begin(tx, record.last_dead_letter, tx.now())
 }
 
 /// Removes and returns the call that a dead letter stands for, if there is one.
@@ -146,7 +147,7 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         return Ok(());
     }
     let scopes = scopes_of(&job, split(&entity).0, &pending).await?;
-    let ServiceCall { service, endpoint, request, .. } = pending.call;
+    let ServiceCall { service, endpoint, request, reply: method, .. } = pending.call;
     let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
     let runs_function = (load::gateway(&job)?.endpoint(&service, &endpoint))
         .is_some_and(|found| found.has(Property::RunsFunction) || found.has(Property::RunsPackage));
@@ -166,6 +167,8 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     let may_have_written = runs_function && (pending.may_have_run || job.is_repeated());
     let is_refused = !may_have_written && reply.as_ref().is_err_and(has_had_no_effect);
     let answer = match reply.map_err(wire::Error::without_details) {
+        // No method gets this result, so it need not fit.
+        Ok(_) if method.is_empty() => success("null"),
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.
         Err(error) if is_temporary(&error) => {
@@ -193,12 +196,20 @@ fn is_temporary(error: &Error) -> bool {
     error.outcome == CallOutcome::Unknown || !error.is_refusal() && may_pass
 }
 
-/// Builds the reply message of a successful call. A result that does not fit into a message is replaced with null. That
-/// is not an error, because the call has succeeded.
+/// Builds the reply message of a successful call. A result that does not fit into a message becomes an error with an
+/// unknown outcome, so that the actor neither repeats the call nor undoes it.
 fn success(reply: &str) -> Value {
     let result =
         Some(reply).filter(|reply| reply.len() <= RESULT_BYTES_MAX).and_then(|text| wire::exact::parse(text).ok());
-    json!({ "result": result.filter(|result| !is_too_deep(result)), "error": null })
+    if let Some(result) = result.filter(|result| !is_too_deep(result)) {
+        return json!({ "result": result, "error": null });
+    }
+    let detail = format!(
+        "the call has succeeded, but an actor can get only {} KiB of JSON with {NESTING_MAX} levels: ask for fewer \
+         records or fields",
+        RESULT_BYTES_MAX >> 10
+    );
+    failure(&RESULT_TOO_LARGE.because(detail).with_outcome(CallOutcome::Unknown))
 }
 
 fn failure(error: &Error) -> Value {

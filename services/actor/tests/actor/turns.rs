@@ -60,6 +60,35 @@ fn a_call_whose_node_is_lost_is_repeated_under_the_same_request_id() {
     assert_eq!(tags(&sandbox, "a").as_array().unwrap().len(), 2);
 }
 
+/// A gateway that answers every call with this JSON.
+struct Replying(String);
+
+impl Gateway for Replying {
+    fn call(&self, _: GuestCall) -> futures::future::BoxFuture<'static, Result<String>> {
+        Box::pin(std::future::ready(Ok(self.0.clone())))
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_result_that_does_not_fit_is_an_error_with_an_unknown_outcome() {
+    for result in [json!({"text": "x".repeat(57 << 10)}).to_string(), "[".repeat(70) + &"]".repeat(70)] {
+        let (sandbox, _) = empty();
+        deploy(&sandbox, "one");
+        sandbox.provide(Arc::new(SharedGateway(Arc::new(Replying(result)))));
+        let calls = json!([{"service": "s", "endpoint": "One"}, {"service": "s", "endpoint": "Two", "reply": "do"}]);
+        call(&sandbox, "a", json!({"tag": 0, "calls": calls})).unwrap();
+        sandbox.advance(SECOND);
+        let error = &tags(&sandbox, "a")[1]["error"];
+        assert_eq!(json!([error["reason"], error["outcome"]]), json!(["result_too_large", "unknown"]));
+        // The call without a reply method has lost nothing.
+        assert_eq!(inspect(&sandbox, "a").actor.dead_letters, 0);
+    }
+}
+
 /// A gateway that refuses every call, as the ingress does for a suspended account.
 struct Suspended;
 

@@ -29,7 +29,7 @@ api_types! {
         /// Run the failed steps without what their earlier attempts read and wrote. Only writes with a `key` are then
         /// safe from being repeated.
         pub afresh: bool,
-        /// The names of steps that may run although the code requested them after a cancellation.
+        /// The names of steps that may run, of those about which the run's error asks for a decision.
         #[schemars(transform = STEPS.on())]
         pub allow: Vec<String>,
         /// The names of such steps that must not run.

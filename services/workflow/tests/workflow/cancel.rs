@@ -17,6 +17,10 @@ impl Test {
         self.workflows.call(CancelRequest::default().name(NAME.into()).id(ID.into()).undo(true)).unwrap().status
     }
 
+    fn skip(&self, step: &str) {
+        self.workflows.call(RetryRequest::default().name(NAME.into()).id(ID.into()).skip(vec![step.into()])).unwrap();
+    }
+
     fn undo_during_next_step(&self) {
         let racer = self.clone();
         self.world.lock().meanwhile = Some(Box::new(move || assert_eq!(racer.undo(), "running")));
@@ -50,6 +54,8 @@ fn a_step_that_fails_in_flight_throws_the_cancellation_with_its_outcome() {
         ]));
         test.fail("Ship", error, 1);
         test.undo_during_next_step();
+        assert!(test.run().error.starts_with("the step \"ship\" was interrupted by the cancellation"));
+        test.skip("ship");
         assert_eq!(test.shown(), format!("cancelled, ship {status} 1, refund completed 1"));
     }
 }
@@ -120,12 +126,15 @@ fn a_child_undoes_its_steps_before_its_parent_does() {
 }
 
 #[test]
-fn a_parent_reports_a_child_that_could_not_undo_its_steps() {
+fn a_parent_waits_for_a_decision_about_a_child_that_could_not_undo_its_steps() {
     let booking = json!([[with(wait("go", None), "caught", "rethrown")], [protected(once("release", &["Release"]))]]);
     let test = Test::parent(saga(child("c", booking)));
     test.run();
     test.fail("Release", refusal(), 1);
     test.undo();
+    assert!(test.run().error.starts_with("the child \"c\" has not undone its steps"));
+    assert_eq!(test.effects(), "Debit");
+    test.skip("c");
     let run = test.run();
     assert_eq!((run.status.as_str(), test.effects().as_str()), ("cancelled", "Debit Credit"));
     assert!(run.warnings.concat().contains("the child \"c\" failed during the cancellation"), "{:?}", run.warnings);

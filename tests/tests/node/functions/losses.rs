@@ -69,10 +69,15 @@ async fn a_deploy_refuses_the_losses_that_it_can_see() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let class = "export class A { static version = 2; state = { n: Number(this.key) }; upgrade() {} }";
+    let hidden =
+        "export class A { static #max = 3; get #n() { return this.state } #add(text) { return /#tag;/.test(text) }
+      add() { return this.#add('#x = 1') && this.#n < A.#max } }";
     let workflow = "console.log(process.env.A); export const a = workflow(() => Date.now())";
     for (service, good, bad, error) in [
         ("actor", class, "export class A { static version = 2 }", "needs an upgrade method"),
         ("actor", class, "export class A { state = { at: new Date() } }", "initial state of A holds a Date"),
+        ("actor", hidden, "export class A { #n = 0; add() { return ++this.#n } }", "private field #n"),
+        ("actor", hidden, "class B { #all\n add() { this.#all ??= [] } }\nexport class A extends B {}", "field #all"),
         ("workflow", workflow, "const now = Date.now(); export const a = workflow(() => now)", "top level"),
     ] {
         let deploy =

@@ -4,12 +4,17 @@
 //! results of those that succeed, so it knows what there is to undo. Their failures are held back, because the steps of
 //! a `catch` would be cancelled too. Then every unfinished row fails with [`RUN_CANCELLED`], at the same place in every
 //! replay. Only [`cleanup`](super::cleanup) follows.
+//!
+//! A step that has made an attempt may be a refund that waits for its retry. Before the cancellation is thrown at such
+//! a step, the run therefore needs a [decision](super::decisions).
 
 use super::children;
 use super::journal::*;
 use sdk::prelude::*;
 
 const RUN_CANCELLED: Reason = Reason::conflict("run_cancelled");
+pub(super) const ADVICE: &str = "If it is cleanup, retry the run with allow, and give it the option cancellable: false. \
+     Otherwise retry with skip, or cancel the run without undo";
 
 impl State {
     /// Returns whether the cancellation has been thrown, so that it applies to everything that is not protected.
@@ -28,6 +33,27 @@ impl StoredStep {
     pub fn is_cancelled(&self, state: &State) -> bool {
         let has_reason = self.error.as_ref().is_some_and(|error| error.reason == RUN_CANCELLED.word);
         state.is_cleaning_up() && self.has_failed() && has_reason
+    }
+
+    /// Returns whether the work of an unfinished row has begun, and has not been undone.
+    fn is_interrupted(&self) -> bool {
+        match self.kind {
+            Kind::Step => self.attempts > 0,
+            Kind::Child => {
+                self.child.has_run && self.error.as_ref().is_some_and(|error| !error.is_of_cancelled_child())
+            }
+            Kind::Sleep | Kind::Signal => false,
+        }
+    }
+}
+
+fn explain_interruption(row: &StoredStep) -> String {
+    let title = row.title();
+    match row.kind {
+        Kind::Child => {
+            format!("{title} has not undone its steps. Retry or cancel that run, and retry this one with skip")
+        }
+        _ => format!("{title} was interrupted by the cancellation after an attempt. {ADVICE}"),
     }
 }
 
@@ -66,9 +92,16 @@ impl Journal {
     }
 
     /// Throws the cancellation if the run has stopped, and returns whether it did. The function must have got all
-    /// results.
+    /// results. The run fails instead if it needs a decision.
     pub fn throw_if_stopped(&mut self) -> bool {
         if self.state.undo != (Undo::Stopping {}) || self.is_busy() {
+            return false;
+        }
+        let held = self.steps.iter().filter(|(_, row)| row.order == 0 && self.state.holds_back(row));
+        let interrupted = held.filter(|(_, row)| row.is_interrupted() && row.decision != Decision::Skipped);
+        let interrupted: Vec<String> = interrupted.map(|(key, _)| key.clone()).collect();
+        if !interrupted.is_empty() {
+            self.await_decision(&interrupted, explain_interruption);
             return false;
         }
         // Code that waits only for protected rows would not learn of the cancellation before it applies.

@@ -1,10 +1,13 @@
 //! Describes how new code differs from a run's history.
 
 use super::code_changes::Differences;
+use super::ending::End;
 use super::journal::{Journal, Kind, StepStatus, StoredStep};
 use super::replay::Replayed;
 
 const ABANDONED_SHOWN: usize = 5;
+pub const UNREPEATABLE: &str = "the script's top level uses the time, random values or a call, or the workflow \
+    measures real time outside a step. Each replay gets other values, so move that code into a step";
 
 impl StoredStep {
     fn has_begun(&self) -> bool {
@@ -54,6 +57,15 @@ impl Journal {
         let is_new = found.unasked.contains(&row.position) && !known.unasked.contains(&row.position);
         let progress = if row.status == StepStatus::Completed { "completed" } else { "begun" };
         is_new.then(|| format!("does not reach {}, which the run has {progress}", row.title()))
+    }
+
+    /// Returns how the run must end if unrepeatable values have led its code away from a row that has begun. The code
+    /// could otherwise do that work again under another name.
+    pub fn unrepeatable_omission(&self, replayed: &Replayed) -> Option<End> {
+        let found = self.differences_of(replayed).filter(|_| replayed.is_unrepeatable && replayed.error().is_none())?;
+        let what = self.begun_rows().into_iter().find_map(|row| self.omission(row, &found))?;
+        let error = format!("a replay {what}, because {UNREPEATABLE}");
+        Some(End { error: Some(error), breaks_rule: true, ..End::default() })
     }
 
     /// Records the differences with which the run goes on, and returns a warning if it has abandoned further rows.

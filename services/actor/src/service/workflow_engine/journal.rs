@@ -240,6 +240,20 @@ pub struct StoredStep {
     pub is_protected: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub child: Child,
+    #[serde(skip_serializing_if = "is_default")]
+    pub decision: Decision,
+}
+
+/// What the run's owner has [decided](super::decisions) about a row whose work would be lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Decision {
+    #[default]
+    None,
+    /// The run has failed because of the row.
+    Awaited,
+    Allowed,
+    Skipped,
 }
 
 /// What the last attempt of a step has reported beside its outcome.

@@ -20,6 +20,7 @@ mod cleanup;
 mod closed_tables;
 mod code_changes;
 pub(super) mod concurrency;
+mod decisions;
 mod differences;
 mod ending;
 pub mod journal;

@@ -39,8 +39,10 @@ pub struct Replayed {
     pub keep_seconds: Option<u32>,
     /// The failures that nothing has awaited.
     pub unawaited: Vec<String>,
-    /// What else the run's owner should know.
-    pub warnings: Vec<String>,
+    /// Whether the script has read a value outside its steps that the next replay will not get.
+    pub is_unrepeatable: bool,
+    /// The keys of the sleeps, waits and children that the function has not awaited, and that further work follows.
+    pub before_work: Vec<String>,
     /// The new values of [`StoredStep::draws`], by the keys of their rows.
     draws: Vec<(String, u64)>,
     checkpoint: String,
@@ -180,7 +182,8 @@ impl Journal {
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
             step.is_lost = step.kind == Kind::Signal && (is_lost || restarts);
             // A step that a retry has allowed stays protected.
-            step.is_protected = is_protected || step.is_protected && state.is_cleaning_up();
+            step.is_protected =
+                is_protected || step.is_protected && state.is_cleaning_up() || step.decision == Decision::Allowed;
             // If the function has returned without awaiting a step, that step still gets one attempt.
             let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
             if !is_wanted || state.holds_back(step) {
@@ -248,7 +251,11 @@ impl Journal {
 }
 
 impl Wanted {
-    fn into_step(self, position: u32, now: Time) -> StoredStep {
+    pub(super) fn key(&self) -> String {
+        key(self.kind, &self.name)
+    }
+
+    pub(super) fn into_step(self, position: u32, now: Time) -> StoredStep {
         let Wanted { kind, name, after, signal, any_of, seconds, until, .. } = self;
         let step = StoredStep { kind, name, position, after, signal, any_of, ..StoredStep::default() };
         if matches!(kind, Kind::Step | Kind::Child) {

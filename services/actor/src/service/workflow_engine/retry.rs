@@ -32,10 +32,11 @@ impl Journal {
 
     /// Sets the run and the steps to repeat going again. A refusal changes nothing.
     fn reopen(&mut self, force: bool, remedies: &Remedies, is_same_code: bool, now: Time) -> Result<()> {
+        let is_paused = self.is_stopped() || self.awaits_decision() && !self.state.is_cleaning_up();
         let can_repeat = |step: &StoredStep| {
             let is_cancelled = step.is_cancelled(&self.state) || self.state.is_cleaning_up() && !step.is_protected;
-            // A run that has stopped gives its code the failures that have nothing to do with that.
-            let is_for_code = self.is_stopped() && step.name != self.state.failed_step;
+            // A run that has stopped or needs a decision gives its code the failures that have nothing to do with that.
+            let is_for_code = is_paused && step.name != self.state.failed_step;
             step.is_withheld(&self.state)
                 || step.kind.has_effects() && step.has_failed() && !is_cancelled && !is_for_code
         };
@@ -73,6 +74,10 @@ impl Journal {
         for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
             step.started = step.started.filter(|_| !step.is_too_old(now));
             (step.status, step.order, step.finished) = (StepStatus::Pending, 0, None);
+            // The run's error has named this step, so to undo the run is to give the step up.
+            if self.state.undo == Undo::Requested && step.name == self.state.failed_step {
+                step.decision = Decision::Skipped;
+            }
             (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
             step.child.afresh = remedies.afresh && step.kind == Kind::Child;
             let empties_journal = step.kind == Kind::Step && runs_afresh(step);

@@ -1,6 +1,7 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
+use super::differences::UNREPEATABLE;
 use super::journal::{Journal, Status, Undo, word};
 use super::messages::{self, ALARM, Args, TurnContext};
 use super::moves::Mover;
@@ -212,7 +213,11 @@ async fn replay_all(
 /// Records a replay with its warnings, and returns whether the run needs another turn at once.
 fn record(journal: &mut Journal, mut replayed: Replayed, entity: &str, progress: &mut Progress) -> bool {
     let unawaited = std::mem::take(&mut replayed.unawaited);
-    let mut warnings = std::mem::take(&mut replayed.warnings);
+    let mut warnings = Vec::from_iter(replayed.is_unrepeatable.then(|| UNREPEATABLE.to_string()));
+    if let Some(end) = journal.unrepeatable_omission(&replayed) {
+        replayed = Replayed::default();
+        replayed.end = Some(end);
+    }
     progress.logs.extend(journal.record_differences(&replayed).map(|text| ("warn".into(), text)));
     journal.close_replaced_waits(&replayed);
     let needs_turn = if journal.state.is_cleaning_up() {

@@ -1,6 +1,6 @@
 //! Problems that do not fail a run, such as failures that nothing awaits. They are logged, and shown in its status.
 
-use super::journal::{Details, Journal, Kind, Status, StepStatus};
+use super::journal::{Decision, Details, Journal, Kind, Status, StepStatus};
 use guest::http::HttpResponse;
 use sdk::prelude::*;
 use std::collections::BTreeSet;
@@ -64,9 +64,10 @@ impl Journal {
         self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
     }
 
-    /// Names the work that a cancellation has stopped, because only its author knows whether it was cleanup.
+    /// Names the work that a cancellation has kept from beginning. Only its author knows whether it was cleanup.
     fn stopped_work(&self) -> Option<String> {
-        let work = self.steps.values().filter(|row| row.kind.has_effects());
+        let work = self.steps.values().filter(|row| row.kind.has_effects() && row.decision == Decision::None);
+        let work = work.filter(|row| row.attempts == 0);
         let names: Vec<_> =
             work.filter(|row| row.is_cancelled(&self.state)).map(|row| format!("{:?}", row.name)).collect();
         let advice = "If that was cleanup, such as a refund, do it by hand and give it the option cancellable: false";

@@ -26,7 +26,6 @@ const includes = (t, text, part) => t.ok(String(text).includes(part), `expected 
 
 export const onlyDeclaredCleanupRuns = test(async (t) => {
   const expected = {
-    afterOptionalStep: "cancelled, optional failed, charge cancelled",
     billing: "failed, bill 1 completed, 30d cancelled, bill 2 cancelled",
     retryingRefund: "cancelled, refund completed, mail cancelled",
     waitsAgain: "cancelled, a cancelled, pause completed, b timed_out, refund completed",
@@ -52,6 +51,20 @@ export const anUnmarkedStepWaitsForADecision = test(async (t) => {
     await t.rejects(run.retry({ allow: ["refund"], skip: ["refund"] }), "bad_field");
     t.equal((await run.retry({ force: true })).shown, "failed, a cancelled, refund cancelled");
     t.equal((await decide(run)).shown, `cancelled, a cancelled, refund ${status}`, id);
+  }
+});
+
+export const anInterruptedStepWaitsForADecision = test(async (t) => {
+  const decisions = [
+    ["allow", (run) => run.retry({ allow: ["refund"] }), "refund completed, mail cancelled"],
+    ["skip", (run) => run.retry({ skip: ["refund"] }), "refund cancelled"],
+    ["cancel", (run) => run.cancel(false), "refund cancelled"],
+  ];
+  for (const [id, decide, steps] of decisions) {
+    const run = await start(t, id, "cases", "unmarkedRetry");
+    includes(t, (await run.cancel(true)).error, 'the step "refund" was interrupted by the cancellation');
+    t.equal((await run.retry({ force: true })).status, "failed");
+    t.equal((await decide(run)).shown, `cancelled, optional failed, ${steps}`, id);
   }
 });
 
@@ -97,6 +110,15 @@ export const aSecondWaitForAnOpenSignalFails = test(async (t) => {
   }
 });
 
+export const aSignalForALostWaitIsNotSwallowed = test(async (t) => {
+  for (const id of ["lostBare", "lostThen", "lostFunction", "lostAll", "lostAny", "lostAtRestart"]) {
+    includes(t, `${id}: ${(await (await start(t, id)).signal("a")).error}`, 'the signal "a" has gone to a wait that had lost a race');
+  }
+  for (const id of ["lostButAwaited", "lostButRacedAgain", "lostButShared"]) {
+    t.equal((await (await start(t, id)).signal("a")).result, ["A", null], id);
+  }
+});
+
 export const aListReplacesAWaitInAForcedUpgrade = test(async (t) => {
   const deploy = (signals) => t.owner.workflow.deploy({ source: `export const old = workflow((flow) => flow.waitFor(${signals}))` });
   await deploy('"a"');
@@ -117,7 +139,22 @@ export const unawaitedFailuresFailTheRun = test(async (t) => {
   }
   for (const id of ["handled", "lostRace"]) includes(t, (await (await start(t, id)).status()).shown, "completed, mail failed");
   includes(t, (await t.owner.workflow.status({ name: "cases", id: "lostRace" })).warnings, '"mail" has failed');
-  const { shown, result, warnings } = await (await start(t, "chained")).status();
-  t.equal([shown, result], ["completed, first completed", []]);
-  includes(t, warnings, '"second" did not begin');
+});
+
+export const workThatIsLeftWaitsForADecision = test(async (t) => {
+  const left = { chained: [], chainedChild: [], afterSleep: ["first"], afterWait: ["first"], afterLateSleep: ["first"] };
+  for (const [id, pauses] of Object.entries(left)) {
+    const run = await start(t, id);
+    for (const name of [...pauses, "second"]) {
+      includes(t, `${id}: ${(await run.status()).error}`, `"${name}". Await every branch`);
+      await run.retry({ allow: [name] });
+    }
+    const { status, steps } = await run.status();
+    t.equal([status, steps.at(-1).name, steps.at(-1).status], ["completed", "second", "completed"], id);
+  }
+  for (const id of ["afterChild", "chainedAtRestart"]) includes(t, (await (await start(t, id)).status()).error, "has work left");
+  const run = await start(t, "skipped", "cases", "chained");
+  t.equal((await run.retry()).status, "failed");
+  t.equal((await run.retry({ skip: ["second"] })).shown, "completed, first completed, second cancelled");
+  for (const id of ["lostReminder", "lostTimeout"]) t.equal((await (await start(t, id)).status()).result, 1, id);
 });

@@ -10,17 +10,21 @@ const flaky = ({ attempt }) => attempt > 1 || fail();
 /** Waits for a signal that never comes, and cleans up when that throws. */
 const saga = (flow, signal, cleanup) => flow.waitFor(signal).finally(cleanup);
 
+/** Lets a promise lose a race at once, and returns an hour later. */
+const lose = (flow, promise) => Promise.race([promise, flow.sleep(1)]).then(() => flow.sleep("1h"));
+const replaced = (flow, promise) => lose(flow, promise).then(() => flow.waitFor("a", { timeout: 1 }));
+
 const kinds = {
-  async afterOptionalStep(flow) {
-    await flow.step("optional", fail, { retries: 0 }).catch(ignore);
-    await flow.step("charge", flaky, { backoff: "1h" });
-    await flow.step("ship", work);
-  },
   async billing(flow) {
     for (let month = 1; ; month++) await flow.step(`bill ${month}`, work).then(() => flow.sleep("30d")).catch(ignore);
   },
   async retryingRefund(flow) {
     await flow.step("refund", flaky, { backoff: "1h", ...CLEANUP });
+    await flow.step("mail", work);
+  },
+  async unmarkedRetry(flow) {
+    await flow.step("optional", fail, { retries: 0 }).catch(ignore);
+    await flow.step("refund", flaky, { backoff: "1h" });
     await flow.step("mail", work);
   },
   unmarked: (flow) => saga(flow, "a", () => flow.step("refund", work)),
@@ -78,6 +82,27 @@ const kinds = {
     await new Promise((resolve) => [(async () => flow.waitFor("a"))(), flow.sleep(1)].forEach((one) => one.then(resolve)));
     await (async () => flow.waitFor(["b", "a"]))().catch(ignore);
   },
+  lostBare: (flow) => replaced(flow, flow.waitFor("a")),
+  lostThen: (flow) => replaced(flow, flow.waitFor("a").then(String)),
+  lostFunction: (flow) => replaced(flow, (async () => await flow.waitFor(["a", "b"]))()),
+  lostAll: (flow) => replaced(flow, Promise.all([flow.waitFor("a"), flow.waitFor("b")])),
+  lostAny: (flow) => replaced(flow, Promise.any([flow.waitFor("a"), flow.waitFor("b")])),
+  lostAtRestart: (flow) => lose(flow, flow.waitFor("a")).then(() => flow.restart("nothing")),
+  async lostButAwaited(flow) {
+    const wait = (async () => await flow.waitFor("a"))();
+    await lose(flow, wait);
+    return [await wait, await flow.waitFor("a", { timeout: 1 })];
+  },
+  async lostButRacedAgain(flow) {
+    const wait = flow.waitFor("a");
+    await lose(flow, wait);
+    return [await Promise.race([wait, flow.sleep(1)]), await flow.waitFor("a", { timeout: 1 })];
+  },
+  async lostButShared(flow) {
+    const wait = flow.waitFor("a");
+    const [first] = await Promise.all([wait, lose(flow, wait)]);
+    return [first, await flow.waitFor("a", { timeout: 1 })];
+  },
   emptyList: (flow) => flow.waitFor([]),
 
   unawaited: (flow) => void flow.step("mail", flaky),
@@ -105,11 +130,18 @@ const kinds = {
   },
   handled: (flow) => void flow.step("mail", fail).catch(ignore),
   lostRace: (flow) => Promise.race([flow.step("mail", fail, { backoff: "1h" }), flow.sleep("1m")]),
-  chained(flow) {
-    const results = [];
-    flow.step("first", work).then((result) => results.push(result) && flow.step("second", work));
-    return results;
+  chained: (flow) => void flow.step("first", work).then(() => flow.step("second", flaky)),
+  chainedChild: (flow) => void flow.step("first", work).then(() => flow.child("second", "cases", "nothing")),
+  afterSleep: (flow) => void flow.sleep("first", "1h").then(() => flow.step("second", work)),
+  afterWait: (flow) => void flow.waitFor("first", { timeout: "1h" }).then(() => flow.step("second", work)),
+  afterChild: (flow) => void flow.child("first", "cases", "nothing").then(() => flow.step("second", work)),
+  afterLateSleep: (flow) => void flow.step("charge", work).then(() => flow.sleep("first", "1h")).then(() => flow.step("second", work)),
+  chainedAtRestart(flow) {
+    kinds.chained(flow);
+    return flow.restart("nothing");
   },
+  lostReminder: (flow) => Promise.race([flow.step("work", work), flow.sleep("1h").then(() => flow.step("remind", work))]),
+  lostTimeout: (flow) => flow.step("work", work).then((result) => Promise.race([result, flow.sleep("1h")])),
 };
 
 export const cases = workflow((flow, kind) => kinds[kind ?? flow.id](flow));

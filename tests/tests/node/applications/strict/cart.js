@@ -1,12 +1,6 @@
 export class Cart {
   state = { coupon: "WELCOME" };
   limits = { items: 3 };
-  #visits = 0;
-  #currency;
-
-  constructor() {
-    this.#currency = "EUR";
-  }
 
   redeem() {
     const { coupon } = this.state;
@@ -16,7 +10,6 @@ export class Cart {
 
   touch() {
     this.state.note = "😀".slice(0, 1);
-    return [++this.#visits, this.#currency];
   }
 
   misspell() {

@@ -80,5 +80,5 @@ fn a_test_can_expect_or_handle_a_failure() -> Result<()> {
 
 #[test]
 fn what_storing_changes_is_shown_and_is_logged_once_for_each_version() -> Result<()> {
-    check_warns("values", "--strict --seeds 1", &["field note", "this.#visits", "field cut"])
+    check_warns("values", "--strict --seeds 1", &["field note", "field cut"])
 }

@@ -39,6 +39,15 @@ export async function theRealClockOutsideAStepGetsAWarning(t) {
   t.ok(warnings[0]?.includes("Each replay gets other values"), String(warnings));
 }
 
+export async function theRealClockCannotRepeatAStepUnderAnotherName(t) {
+  const body = "await flow.sleep(`pause ${realNow()}`, 60); await flow.step('pay', () => 1)";
+  await t.owner.workflow.deploy({ source: `const realNow = Date.now; export const drifting = workflow(async (flow) => { ${body} })` });
+  await t.owner.workflow("drifting", "1").start();
+  await t.advance("1h");
+  const { error } = await t.owner.workflow.status({ name: "drifting", id: "1" });
+  t.ok(error.includes('a replay does not reach the sleep "pause'), error);
+}
+
 export async function timersFireInOrder(t) {
   const bell = t.owner.actor("Bell", "1");
   await bell.set();
