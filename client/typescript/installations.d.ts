@@ -32,6 +32,8 @@ export type RecordChange<Row, Op extends ChangeOp = ChangeOp> = {
   version: number;
   /** The id of the end user who made the change, or the empty string. */
   user: string;
+  /** The id of the signed-in user on whose behalf an endpoint or a server made the change, if there is one. */
+  on_behalf_of?: string;
   record: Row;
 } & (Op extends "create" ? { op: Op; old?: undefined } : { op: Op; old: Row });
 

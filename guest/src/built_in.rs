@@ -7,6 +7,9 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 
 /// The services whose reads only read rows. Those of other services may reach a provider.
 pub(crate) const STORES: [&str; 2] = ["db", "cache"];
+/// The service that stores records, and those of its endpoints that have the field `on_behalf_of`.
+pub(crate) const RECORDS: &str = "db";
+pub(crate) const RECORD_WRITES: [&str; 6] = ["Create", "Update", "Delete", "Batch", "Transact", "DeleteWhere"];
 /// The host reads the values of environment variables from it.
 pub(crate) const SECRET: &str = "secret";
 /// The scope that is needed to refer to secrets.

@@ -1,6 +1,7 @@
 //! What only the handler of an endpoint can do: call as its user, and send items to its reader.
 
 use super::GuestHost;
+use crate::built_in::{RECORD_WRITES, RECORDS};
 use crate::engine::StreamCall;
 use crate::gateway::GuestCall;
 use crate::resources::gateway;
@@ -47,15 +48,27 @@ impl GuestHost<'_, '_> {
         self.user().filter(|_| call.guest.strip_prefix(self.label) == Some(LABEL_SUFFIX)).cloned()
     }
 
+    /// Names the endpoint's signed-in caller in a write of records that the code makes as the account.
+    pub(super) fn on_behalf_of_user(&self, mut call: GuestCall) -> Result<GuestCall> {
+        let Some(user) = self.user().filter(|user| user.is_signed_in()) else { return Ok(call) };
+        let found = gateway(self.cx)?.endpoint(call.service.trim_start_matches("host."), &call.endpoint);
+        let is_write = found.is_some_and(|found| found.service == RECORDS && RECORD_WRITES.contains(&found.name));
+        // The text is extended and not parsed, so that its records keep their exact form.
+        if let Some(fields) = call.json.trim_end().strip_suffix('}').filter(|fields| is_write && fields.contains(':')) {
+            call.json = format!("{fields},\"on_behalf_of\":{}}}", serde_json::json!(user.id));
+        }
+        Ok(call)
+    }
+
     fn user(&self) -> Option<&Arc<EndUser>> {
         self.effects.contract.as_ref()?.user()
     }
 
     /// Starts an operation on the stream to the endpoint's reader.
-    pub(super) fn to_reader(&self, call: StreamCall) -> Result<Reply<'_>> {
+    pub(super) fn to_reader(&self, mut call: StreamCall) -> Result<Reply<'_>> {
         let contract = self.effects.contract.as_ref().ok_or_else(closed)?;
-        if let StreamCall::Write(item) = &call {
-            contract.check_item(&item.0)?;
+        if let StreamCall::Write(item) = &mut call {
+            contract.check_item(&mut item.0)?;
         }
         Ok(contract.reader().ok_or_else(closed)?.operate(call).boxed())
     }

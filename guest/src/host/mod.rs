@@ -217,7 +217,7 @@ impl GuestHost<'_, '_> {
             self.check_not_outdated(&call).await?;
             let calling = match self.user_of(&call) {
                 Some(user) => gateway(self.cx)?.call_for(user, call),
-                None => gateway(self.cx)?.call(call),
+                None => gateway(self.cx)?.call(self.on_behalf_of_user(call)?),
             };
             calling.await
         };

@@ -243,6 +243,10 @@ api_types! {
         pub params: JsonObject,
         /// Whether a migration makes this call, so that it passes the hold of an earlier one.
         pub migration: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// The deletion has begun or is done.

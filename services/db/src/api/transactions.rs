@@ -40,6 +40,10 @@ api_types! {
         /// Whether this is an import, whose records keep their own `created_at` and `updated_at`. It is ignored for
         /// end users.
         pub keep_stamps: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// A read that must still give the same result when the transaction commits. Give a record's `id` and `version`, a

@@ -34,6 +34,10 @@ api_types! {
         pub id: String,
         /// Whether the reply has the stored record. It needs a table of a database.
         pub returning: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// The record is stored.
@@ -88,6 +92,10 @@ api_types! {
         pub on: Vec<String>,
         /// Whether the reply has the stored record.
         pub returning: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// The record is changed.
@@ -123,6 +131,10 @@ api_types! {
         pub params: JsonObject,
         /// Whether the reply has the deleted record.
         pub returning: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// The record is deleted.
@@ -145,6 +157,10 @@ api_types! {
         /// Whether this is an import, whose records keep their own `created_at` and `updated_at`. It is ignored for
         /// end users.
         pub keep_stamps: bool,
+        /// The id of the user on whose behalf a server writes, which the change's event names. Commons sets it in an
+        /// endpoint that a signed-in user has called. It grants nothing, and is ignored for end users.
+        #[schemars(transform = USER.on())]
+        pub on_behalf_of: String,
     }
 
     /// One write of a batch, a transaction or an import. The fields after `if_version` need a table of a database.

@@ -80,6 +80,11 @@ fn cancellations_waits_and_unawaited_steps_follow_their_rules() -> Result<()> {
 }
 
 #[test]
+fn changes_name_the_user_on_whose_behalf_they_were_made() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/on_behalf"), 1)
+}
+
+#[test]
 fn retries_keep_later_edits_and_refunds() -> Result<()> {
     // The first seed injects no faults of its own.
     check_passes(&path("tests/tests/node/applications/retries"), 1)

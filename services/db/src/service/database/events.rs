@@ -22,6 +22,8 @@ const EVENTS_AT_ONCE: usize = 100;
 pub struct Events {
     /// The id of the end user who made the changes, or empty.
     user: String,
+    /// The id of the user on whose behalf a server or an endpoint made them, or empty.
+    pub on_behalf_of: String,
     by_topic: BTreeMap<String, Vec<News>>,
     bytes: usize,
     /// The changes for declared triggers, by topic.
@@ -36,7 +38,8 @@ struct Batch {
 
 impl Events {
     pub fn new(user: &str) -> Events {
-        Events { user: user.into(), by_topic: BTreeMap::new(), bytes: 0, changes: BTreeMap::new() }
+        let (by_topic, changes) = (BTreeMap::new(), BTreeMap::new());
+        Events { user: user.into(), on_behalf_of: String::new(), by_topic, bytes: 0, changes }
     }
 
     pub fn add(
@@ -57,6 +60,9 @@ impl Events {
         let mut message: Map<String, Value> = texts.into_iter().map(|(key, text)| (key.into(), text.into())).collect();
         message.insert("version".into(), version.into());
         message.insert("user".into(), self.user.as_str().into());
+        if !self.on_behalf_of.is_empty() {
+            message.insert("on_behalf_of".into(), self.on_behalf_of.as_str().into());
+        }
         if may_wake {
             self.add_change(changes::topic_of(catalog::name(rows), &table.name), table, message.clone(), old, new)?;
         }

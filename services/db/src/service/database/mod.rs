@@ -98,6 +98,7 @@ pub fn register(service: Service) -> Service {
         .table(&deletion_rows::DELETIONS)
         .row(&marks::CASCADES)
         .table(&marks::MARKS)
+        .table(&marks::ON_BEHALF_OF)
         .table(&cascade::STACK)
         .table(&cascade::OUTCOMES)
         .table(&tombstones::TOMBSTONES)
@@ -126,8 +127,17 @@ pub fn register(service: Service) -> Service {
         .command(admin::drop_database)
         .command(transact::apply)
         .command(transact::apply_erasure)
-        .ignore_in_retries(|apply: &mut super::unparsed::Apply| clear_address(&mut apply.body.user))
-        .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| clear_address(&mut erasure.apply.user))
+        // The node adds `on_behalf_of` to the calls of endpoints, and an attempt before an upgrade did not have it.
+        .ignore_in_retries(|transact: &mut super::unparsed::Transact| transact.body.on_behalf_of.clear())
+        .ignore_in_retries(|deletion: &mut DeleteWhereRequest| deletion.on_behalf_of.clear())
+        .ignore_in_retries(|apply: &mut super::unparsed::Apply| {
+            apply.body.transaction.on_behalf_of.clear();
+            clear_address(&mut apply.body.user);
+        })
+        .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| {
+            erasure.apply.transaction.on_behalf_of.clear();
+            clear_address(&mut erasure.apply.user);
+        })
         .command(schema_change::edit_table)
         .query(reads::access)
         .handler(address_use::of_table)

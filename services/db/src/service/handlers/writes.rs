@@ -23,8 +23,9 @@ use service_support_common::versions;
 use std::collections::BTreeSet;
 
 pub async fn create(cx: Cx, user: Option<EndUser>, req: unparsed::Create) -> Result<CreateResponse> {
-    let bodies::Create { table, record, id, returning } = req.body;
-    single(cx, user, table, Write { op: Op::Create, id, record, ..Default::default() }, returning).await
+    let bodies::Create { table, record, id, returning, on_behalf_of } = req.body;
+    let writes = vec![Write { op: Op::Create, id, record, ..Default::default() }];
+    single(cx, user, Batch { table, writes, returning, on_behalf_of, ..Default::default() }).await
 }
 
 pub async fn update(cx: Cx, user: Option<EndUser>, req: unparsed::Update) -> Result<UpdateResponse> {
@@ -34,21 +35,23 @@ pub async fn update(cx: Cx, user: Option<EndUser>, req: unparsed::Update) -> Res
     let finds_id = !on.is_empty();
     let table = String::new();
     let write = Write { op, table, id, record, unset, if_version, increment, add, remove, r#where, params, on };
-    let CreateResponse { id, version, record } = single(cx, user, req.table, write, req.returning).await?;
+    let bodies::Update { table, returning, on_behalf_of, .. } = req;
+    let request = Batch { table, writes: vec![write], returning, on_behalf_of, ..Default::default() };
+    let CreateResponse { id, version, record } = single(cx, user, request).await?;
     Ok(UpdateResponse { version, id: finds_id.then_some(id), record })
 }
 
 pub async fn delete(cx: Cx, user: Option<EndUser>, req: DeleteRequest) -> Result<DeleteResponse> {
-    let DeleteRequest { table, id, if_version, r#where, params, returning } = req;
+    let DeleteRequest { table, id, if_version, r#where, params, returning, on_behalf_of } = req;
     let write = Write { op: Op::Delete, id, if_version, r#where, params, ..Default::default() };
     if Kind::of(&table) == Kind::Standalone && write.is_plain() && !returning {
         return erase(&cx, access::table(user.as_ref(), table)?, write).await.map(|()| DeleteResponse::default());
     }
-    Ok(DeleteResponse { record: single(cx, user, table, write, returning).await?.record })
+    let request = Batch { table, writes: vec![write], returning, on_behalf_of, ..Default::default() };
+    Ok(DeleteResponse { record: single(cx, user, request).await?.record })
 }
 
-async fn single(cx: Cx, user: Option<EndUser>, table: String, write: Write, returning: bool) -> Result<CreateResponse> {
-    let request = Batch { table, writes: vec![write], returning, keep_stamps: false };
+async fn single(cx: Cx, user: Option<EndUser>, request: Batch) -> Result<CreateResponse> {
     let mut done = batch(cx, user, request.into()).await?;
     let record = done.records.and_then(|mut records| records.pop()).flatten();
     Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0], record })
@@ -58,7 +61,7 @@ pub async fn batch(cx: Cx, user: Option<EndUser>, req: unparsed::Batch) -> Resul
     let mut batch = req.body;
     let is_plain = batch.is_plain();
     check_all(&mut batch)?;
-    let Batch { table, mut writes, returning, keep_stamps } = batch;
+    let Batch { table, mut writes, returning, keep_stamps, on_behalf_of } = batch;
     let target = access::table(user.as_ref(), table)?;
     let Some((database, table)) = target.name.split_once('/') else {
         if !is_plain {
@@ -68,7 +71,8 @@ pub async fn batch(cx: Cx, user: Option<EndUser>, req: unparsed::Batch) -> Resul
         return Ok(BatchResponse { ids, versions, records: None });
     };
     writes.iter_mut().for_each(|write| write.table = table.into());
-    let transaction = Transact { database: database.into(), writes, returning, keep_stamps, ..Default::default() };
+    let database = database.into();
+    let transaction = Transact { database, writes, returning, keep_stamps, on_behalf_of, ..Default::default() };
     let TransactResponse { ids, versions, records } =
         submit::send(&cx, user.as_ref(), Apply::new(transaction, !is_plain)).await?;
     Ok(BatchResponse { ids, versions, records })

@@ -51,6 +51,7 @@ api_types! {
         pub record: ObjectText,
         pub id: String,
         pub returning: bool,
+        pub on_behalf_of: String,
     }
 
     pub struct Update {
@@ -67,6 +68,7 @@ api_types! {
         pub params: JsonObject,
         pub on: Vec<String>,
         pub returning: bool,
+        pub on_behalf_of: String,
     }
 
     pub struct Batch {
@@ -74,6 +76,7 @@ api_types! {
         pub writes: Vec<Write>,
         pub returning: bool,
         pub keep_stamps: bool,
+        pub on_behalf_of: String,
     }
 
     pub struct Transact {
@@ -83,6 +86,7 @@ api_types! {
         pub migration: bool,
         pub returning: bool,
         pub keep_stamps: bool,
+        pub on_behalf_of: String,
     }
 
     pub struct Write {

@@ -36,25 +36,35 @@ pub fn read(text: &str) -> Option<Vec<u8>> {
 }
 
 pub fn create(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, Create { table: not_empty, record: printed, id: not_empty });
+    let request =
+        read_struct!(text, Create { table: not_empty, record: printed, id: not_empty, on_behalf_of: not_empty });
     encode(&request).ok()
 }
 
 pub fn update(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(
         text,
-        Update { table: not_empty, id: not_empty, record: printed, unset: plain, upsert: plain, if_version: version }
+        Update {
+            table: not_empty,
+            id: not_empty,
+            record: printed,
+            unset: plain,
+            upsert: plain,
+            if_version: version,
+            on_behalf_of: not_empty,
+        }
     );
     encode(&request).ok()
 }
 
 pub fn batch(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, Batch { table: not_empty, writes: writes });
+    let request = read_struct!(text, Batch { table: not_empty, writes: writes, on_behalf_of: not_empty });
     encode(&request).ok()
 }
 
 pub fn transact(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, Transact { database: not_empty, writes: writes, migration: plain });
+    let request =
+        read_struct!(text, Transact { database: not_empty, writes: writes, migration: plain, on_behalf_of: not_empty });
     encode(&request).ok()
 }
 

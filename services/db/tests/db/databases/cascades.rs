@@ -57,6 +57,27 @@ fn an_end_users_delete_of_any_depth_is_refused_as_a_whole_or_completes() {
 }
 
 #[test]
+fn every_step_of_a_deletion_names_the_user_on_whose_behalf_it_was_requested() {
+    for (table, is_query) in [("app/teams", false), ("app/teams", true), ("app/tasks", true)] {
+        let s = with_tables(json!({"tasks": {"references": {"team": "teams cascade"}, "topic": "t"}, "teams": {}}));
+        write(&s, [create("teams", "a", json!({}))]);
+        write(&s, (0..600).map(|n| create("tasks", n, json!({"team": "a"}))));
+        let before = s.sent().len();
+        if is_query {
+            s.ask::<DeleteWhereRequest>(json!({"table": table, "query": "exists(id)", "on_behalf_of": "ann"})).unwrap();
+        } else {
+            s.meanwhile(finish);
+            s.ask::<DeleteRequest>(json!({"table": table, "id": "a", "on_behalf_of": "ann"})).unwrap();
+        }
+        finish(&s);
+        let sent = s.sent().split_off(before);
+        let events = sent.iter().filter_map(|message| message.request["events"].as_array()).flatten();
+        assert_eq!(events.filter(|event| event["message"]["on_behalf_of"] == "ann").count(), 600, "{table}");
+        assert!(!s.dump().concat().contains(&sdk::hex(b"deletions_on_behalf_of")));
+    }
+}
+
+#[test]
 fn a_reference_that_cannot_be_unset_refuses_the_whole_cascade() {
     let s = team(30);
     write(&s, [update("users", "0", json!({"role": "boss"}))]);

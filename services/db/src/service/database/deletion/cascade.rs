@@ -53,6 +53,7 @@ pub struct Visit {
 /// Runs one step of a cascade, and returns its outcome if it has ended.
 pub fn advance(tx: &mut Tx, schema: &Schema, cascade: Cascade) -> Result<Option<CascadeOutcome>> {
     let transaction = Transaction::new(schema, Some(User { id: cascade.user.clone(), ..Default::default() }));
+    let transaction = transaction.on_behalf_of(marks::on_behalf_of(tx, &cascade.id)?);
     let mut walk = Walk { schema, cascade, transaction, stack: vec![], reads: 0, bytes: 0 };
     let outcome = match walk.run(tx) {
         Err(error) if error.is_refusal() && walk.cascade.pass != Pass::Remove => Some(refused(error)),
@@ -79,6 +80,7 @@ pub fn end(tx: &mut Tx, schema: &Schema, cascade: &Cascade, outcome: &CascadeOut
         tx.delete_range(&STACK, &(cascade.id.clone(), 0), &(cascade.id.clone(), cascade.depth));
     }
     if !cascade.is_part_of_query {
+        tx.delete_at(&marks::ON_BEHALF_OF, &cascade.id)?;
         tx.put_at_until(&OUTCOMES, &cascade.id, outcome, tx.now().plus(DROPPED_FOR))?;
     }
     cascade.forget(tx, schema)

@@ -94,7 +94,7 @@ pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWh
     let (status, began) = (DeletionStatus::default().id(tx.new_id()).table(table), tx.now());
     let (query, params) = (req.query, req.params);
     let mut deletion = Deletion { status, began, query, params, until, scanned: None, opened: vec![], survey: vec![] };
-    step(tx, &schema, &mut deletion)??;
+    step(tx, &schema, &mut deletion, req.on_behalf_of.clone())??;
     let DeletionStatus { id, deleted, done, .. } = deletion.status.clone();
     if done {
         return Ok(DeleteWhereResponse { id: String::new(), deleted, done, warnings });
@@ -105,7 +105,9 @@ pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWh
     }
     if let Some(oldest) = ended.first().filter(|_| ended.len() + running.len() >= KEPT_MAX) {
         tx.delete_at(&DELETIONS, &oldest.id)?;
+        tx.delete_at(&marks::ON_BEHALF_OF, &oldest.id)?;
     }
+    marks::store_on_behalf_of(tx, &id, &req.on_behalf_of)?;
     save(tx, &deletion, STEP_PAUSE).map(|()| DeleteWhereResponse { id, deleted, done, warnings })
 }
 
@@ -125,7 +127,8 @@ pub fn delete_more(tx: &mut Tx, DeleteMoreRequest { id, .. }: DeleteMoreRequest)
         Some(outcome) if outcome.reason.is_empty() => deletion.status.deleted += i64::from(outcome.version > 0),
         Some(refused) => (deletion.status.done, deletion.status.failure) = (true, refused.detail),
         None => {
-            if let Err(refusal) = step(tx, &schema, &mut deletion)? {
+            let on_behalf_of = marks::on_behalf_of(tx, &id)?;
+            if let Err(refusal) = step(tx, &schema, &mut deletion, on_behalf_of)? {
                 (deletion.status.done, deletion.status.failure) = (true, refusal.detail);
             }
         }
@@ -135,9 +138,9 @@ pub fn delete_more(tx: &mut Tx, DeleteMoreRequest { id, .. }: DeleteMoreRequest)
 
 /// Runs one step of a deletion. The inner error is the refusal that ends the deletion. The writes that the step made
 /// before that refusal are safe to commit.
-fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<()>> {
+fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion, on_behalf_of: String) -> Result<Result<()>> {
     (deletion.opened, deletion.survey) = (vec![], vec![]);
-    let transaction = Transaction::new(schema, None);
+    let transaction = Transaction::new(schema, None).on_behalf_of(on_behalf_of);
     let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false };
     let next = match step.run(tx) {
         Ok(()) => Ok(()),

@@ -69,7 +69,7 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
 
 /// Begins a record's cascade and takes its first step, which completes a small one. Returns false if it must wait.
 fn begin(tx: &mut Tx, schema: &Schema, table: &str, root: &str) -> Result<bool> {
-    let id = match marks::begin_or_join(tx, schema, table, root, "") {
+    let id = match marks::begin_or_join(tx, schema, table, root, "", "") {
         Err(error) if error.is(&FULL) => return Ok(false),
         begun => begun?,
     };

@@ -55,5 +55,9 @@ pub fn statuses(rows: &impl Read) -> Result<Vec<DeletionStatus>> {
 pub fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
     let id = &deletion.status.id;
     tx.put_at(&DELETIONS, id, deletion)?;
-    if deletion.status.done { tx.cancel_timer(&timer(id)) } else { marks::continue_after(tx, id, pause) }
+    if !deletion.status.done {
+        return marks::continue_after(tx, id, pause);
+    }
+    tx.delete_at(&marks::ON_BEHALF_OF, id)?;
+    tx.cancel_timer(&timer(id))
 }

@@ -19,6 +19,8 @@ use std::time::Duration;
 
 /// The running cascades. The row is absent if there are none.
 pub static CASCADES: Row<Vec<Cascade>> = Row::new("cascades").large();
+/// The user on whose behalf a running cascade or `DeleteWhere` was requested, by its id.
+pub static ON_BEHALF_OF: Table<String, String> = Table::new("deletions_on_behalf_of");
 
 /// The pause between the steps of a deletion, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
@@ -125,6 +127,14 @@ pub fn removing(rows: &impl Read, schema: &Schema, table: &str) -> Result<Vec<Ca
     Ok(all)
 }
 
+pub fn store_on_behalf_of(tx: &mut Tx, id: &str, user: &str) -> Result<()> {
+    if user.is_empty() { Ok(()) } else { tx.put_at(&ON_BEHALF_OF, &id.to_string(), &user.to_string()) }
+}
+
+pub fn on_behalf_of(rows: &impl Read, id: &str) -> Result<String> {
+    Ok(rows.get_at(&ON_BEHALF_OF, &id.to_string())?.unwrap_or_default())
+}
+
 pub fn timer(id: &str) -> String {
     format!("deletion {id}")
 }
@@ -146,7 +156,14 @@ pub fn resume(tx: &mut Tx) -> Result<()> {
 }
 
 /// Begins the cascade of a `Delete`, unless another call has begun it, and returns its id.
-pub fn begin_or_join(tx: &mut Tx, schema: &Schema, table: &str, root: &str, user: &str) -> Result<String> {
+pub fn begin_or_join(
+    tx: &mut Tx,
+    schema: &Schema,
+    table: &str,
+    root: &str,
+    user: &str,
+    on_behalf_of: &str,
+) -> Result<String> {
     let mut others = running(tx)?;
     others.retain(|other| !other.is_part_of_query);
     let id = match others.iter().find(|other| other.table == table && other.root == root) {
@@ -158,6 +175,7 @@ pub fn begin_or_join(tx: &mut Tx, schema: &Schema, table: &str, root: &str, user
             let (table, root, user) = (table.into(), root.into(), user.into());
             let cascade = Cascade { id: tx.new_id(), table, root, user, ..Default::default() };
             cascade.begin(tx, schema)?;
+            store_on_behalf_of(tx, &cascade.id, on_behalf_of)?;
             cascade.id
         }
     };

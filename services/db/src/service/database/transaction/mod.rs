@@ -93,6 +93,12 @@ impl<'a> Transaction<'a> {
         }
     }
 
+    /// Names the user on whose behalf a server makes the changes.
+    pub fn on_behalf_of(mut self, user: String) -> Transaction<'a> {
+        self.events.on_behalf_of = user;
+        self
+    }
+
     pub fn finish(self, tx: &mut Tx) -> Result<()> {
         self.unindexed.check(tx)?;
         for (table, recorder) in self.recorders {
@@ -178,7 +184,8 @@ impl<'a> Transaction<'a> {
             return self.carry_out(tx, plan);
         }
         let user = self.user.as_ref().map_or("", |user| &user.id);
-        self.cascade = Some(marks::begin_or_join(tx, self.schema, &table.name, &id, user)?);
+        let on_behalf_of = &self.events.on_behalf_of;
+        self.cascade = Some(marks::begin_or_join(tx, self.schema, &table.name, &id, user, on_behalf_of)?);
         Ok(0)
     }
 
@@ -237,16 +244,8 @@ impl<'a> Transaction<'a> {
         let vector = vector_records::take(table, old.as_ref(), &write.unset, &mut new)?;
         self.written_bytes += vector.bytes();
         let validated = fields::to_validate(table, old.as_ref(), &new, tx.now());
-        if let Some(problem) = table.problem(id, &validated)? {
-            let mut bad = table.bad_fields(id, &validated)?;
-            // A user who cannot read the record learns only about the fields that they have written.
-            if let Some(old) = &old
-                && !self.allows(tx, table, &table.rules.read, id, old)?
-            {
-                bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
-            }
-            let error = INVALID_RECORD.because(problem);
-            return Err(error.with_failed_at(|failed_at| failed_at.fields = bad));
+        if table.problem(id, &validated)?.is_some() {
+            self.refuse_unfit(tx, table, write, old.as_ref(), &validated)?;
         }
         marks::check_write(tx, table, id, old.as_ref(), &new)?;
         if old.is_none() && !self.has_random_id {
@@ -271,6 +270,27 @@ impl<'a> Transaction<'a> {
         }
         dangling.into_iter().try_for_each(|fault| self.constraints.add(tx, &table.name, id, fault))?;
         Ok(version)
+    }
+
+    /// Refuses a record that does not fit its schema, unless only the formats of its earlier values are wrong.
+    fn refuse_unfit(
+        &mut self,
+        tx: &mut Tx,
+        table: &'a TableSchema,
+        write: &Write,
+        old: Option<&Data>,
+        new: &Data,
+    ) -> Result<()> {
+        // A user who cannot read the record learns only about the fields that they have written, and not whether these
+        // had the same values before.
+        let is_readable = old.map_or(Ok(true), |old| self.allows(tx, table, &table.rules.read, &write.id, old))?;
+        let mut held = old.cloned();
+        held.iter_mut().for_each(|held| held.retain(|name, _| is_readable || !fields::is_named(write, name)));
+        let Some((problem, mut bad)) = table.problems_of_write(&write.id, held, new)? else { return Ok(()) };
+        if !is_readable {
+            bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
+        }
+        Err(INVALID_RECORD.because(problem).with_failed_at(|failed_at| failed_at.fields = bad))
     }
 
     /// Sets the fields that the server maintains. [`Transaction::check_fields`] refuses an end user's own values.

@@ -43,7 +43,7 @@ pub fn run_some(
     is_wanted: &dyn Fn(usize) -> bool,
 ) -> Result<TransactResponse> {
     let bodies::Apply { transaction, user, selections, returning, keep_stamps } = request;
-    let bodies::Transact { writes, checks, migration, .. } = transaction;
+    let bodies::Transact { writes, checks, migration, on_behalf_of, .. } = transaction;
     let (positions, is_end_user) = (Positions::among(writes.len()), user.is_some());
     let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
     let (mut checked, mut selections) = (Vec::with_capacity(writes.len()), selections.into_iter());
@@ -63,7 +63,8 @@ pub fn run_some(
         (true, false) => of_check(explained(error, true), 0),
         (false, _) => error,
     })?;
-    let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of));
+    let on_behalf_of = if is_end_user { String::new() } else { on_behalf_of };
+    let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of)).on_behalf_of(on_behalf_of);
     transaction.may_take_steps = may_take_steps;
     transaction.is_of_migration = migration && !is_end_user;
     transaction.keeps_stamps = keep_stamps;
@@ -101,8 +102,11 @@ fn check(write: &mut Write, selection: &Selection) -> Result<()> {
     // These fields are reserved, because readers take a record's id from `id` or `_id`, and the records that it refers
     // to from `_expand`.
     let is_other_id = record.get("id").is_some_and(|id| write.id.is_empty() || id.as_str() != Some(&write.id));
-    if is_other_id || record.contains_key("_id") || record.contains_key("_expand") {
-        return Err(BAD_ID.because("record: cannot have `_id`, `_expand`, or an `id` other than the record's id"));
+    if is_other_id || record.contains_key("_id") {
+        return Err(BAD_ID.because("record: cannot have `_id`, or an `id` other than the record's id"));
+    }
+    if record.contains_key("_expand") {
+        return Err(BAD_ID.because("record: leave out `_expand`, which a read adds and a write cannot store"));
     }
     Ok(())
 }
