@@ -2,7 +2,8 @@
 
 import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
-import { keepUndefined } from "./ids.js";
+import { withBase64 } from "./bytes.js";
+import { plainRequest } from "./requests.js";
 import { serveEndpoints } from "./serve.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
@@ -92,10 +93,9 @@ export class Client {
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
       const options = { ...given, ...this.#auth.caller, isPaid: /(^|\.)ai$/.test(service) };
-      request = keepUndefined(service, name, request);
+      const plain = withBase64((toBase64) => plainRequest(service, name, request, toBase64));
+      request = plain instanceof Promise ? await plain : plain;
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
-      const hasBlobs = Object.values(request ?? {}).some(isBinary);
-      if (request && hasBlobs) request = await encodeBlobs(request);
       // For a stream of an installation, this call runs nothing. It also finds a node that works, which opening cannot safely do.
       const reply = await this.#send(kind, service, name, request, options);
       if (reply !== IS_STREAM) return reply;
@@ -128,7 +128,10 @@ export class Client {
     if (given?.idempotencyKey) throw new TypeError("idempotencyKey: each attempt of a transaction gets its own");
     const options = { ...given, ...this.auth.caller };
     /** @type {import("./transaction.js").DbCall} */
-    const call = (name, request) => this.#send(name === "Transact" ? "write" : "read", "db", name, request, options);
+    const call = (name, request) => {
+      const plain = plainRequest("db", name, request, () => undefined);
+      return this.#send(name === "Transact" ? "write" : "read", "db", name, plain, options);
+    };
     return runTransaction(call, database, callback);
   }
 
@@ -196,35 +199,4 @@ function withPaging(call) {
   }
 
   return Object.assign(call, { pages, items });
-}
-
-/**
- * The tag also recognises buffers that were made in another frame or realm.
- * @param {unknown} value
- */
-const isBinary = (value) =>
-  value instanceof Blob || ArrayBuffer.isView(value) || /^\[object (Shared)?ArrayBuffer]$/.test(Object.prototype.toString.call(value));
-
-/**
- * Returns the request with base64 in place of each field that is binary.
- * @param {Fields} request
- */
-async function encodeBlobs(request) {
-  const encoded = { ...request };
-  const encode = async (/** @type {string} */ name) => (encoded[name] = await base64(request[name]));
-  // All fields start at once, so that a buffer is read before the caller can reuse it.
-  await Promise.all(Object.keys(request).filter((name) => isBinary(request[name])).map(encode));
-  return encoded;
-}
-
-/** @param {Blob | ArrayBufferView | ArrayBufferLike} binary */
-async function base64(binary) {
-  const whole = binary instanceof Blob ? await binary.arrayBuffer() : binary;
-  // A view, such as Node's `Buffer`, may cover only a part of its buffer.
-  const bytes = ArrayBuffer.isView(whole) ? new Uint8Array(whole.buffer, whole.byteOffset, whole.byteLength) : new Uint8Array(whole);
-  // A function takes a limited number of arguments. Pieces whose size divides by three need no padding.
-  const step = 3 * 4096;
-  let text = "";
-  for (let at = 0; at < bytes.length; at += step) text += btoa(String.fromCharCode(...bytes.subarray(at, at + step)));
-  return text;
 }

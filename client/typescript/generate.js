@@ -6,7 +6,7 @@ import { methodName } from "./client.js";
 import { bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "client.js", "ids.js", "positions.js", "serve.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
+const SOURCES = ["actor.js", "auth.js", "bytes.js", "client.js", "ids.js", "json.js", "positions.js", "requests.js", "serve.js", "sessions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
 const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "serving.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */

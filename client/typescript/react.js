@@ -45,16 +45,30 @@ export function useSession({ auth }) {
  */
 export function useLiveQuery(client, request, { keepPrevious = false } = {}) {
   const owner = useCurrentSession(client) ?? client;
-  const json = request ? encode(keepUndefined("db", "WatchPage", request)) : "";
+  const { json, problem } = encodeQuery(request);
   const { page, isUnstable } = usePage(client, owner, json);
 
   const [previous, setPrevious] = useState({ owner, page: LOADING });
   if (keepPrevious && !page.loading && page !== previous.page) setPrevious({ owner, page });
   const kept = keepPrevious && page.loading && previous.owner === owner ? previous.page : undefined;
   return useMemo(() => {
+    if (problem) return { ...EMPTY, error: nodeError({ ...UNSTABLE_REQUEST, detail: problem, reason: "bad_request" }) };
     if (isUnstable) return { ...EMPTY, error: nodeError(UNSTABLE_REQUEST) };
     return kept ? { ...kept, loading: true, connected: false, error: null } : page;
-  }, [isUnstable, kept, page]);
+  }, [isUnstable, kept, page, problem]);
+}
+
+/**
+ * Returns the JSON of a request, or why it has none. A `NaN` from a half-typed number must not crash the render.
+ * @param {object | null | undefined | false} request
+ */
+function encodeQuery(request) {
+  try {
+    return { json: request ? encode(keepUndefined("db", "WatchPage", request)) : "" };
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return { json: "", problem: error.message };
+  }
 }
 
 /**

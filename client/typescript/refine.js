@@ -1,6 +1,8 @@
 // Prepares OpenAPI documents for `generate.js`. It adds two keywords to their schemas: `typescript` is the type to
 // write for a schema, and `generic` marks a named schema or a reference that takes the type parameter `T`.
 
+import { BYTES_FIELDS } from "./requests.js";
+
 /**
  * @typedef {object} Schema
  * @property {string} [$ref]
@@ -11,7 +13,8 @@
  * @property {string} [typescript]
  * @property {boolean} [generic]
  * @typedef {Record<string, Schema>} Schemas
- * @typedef {{ tags: { name: string }[], paths: object, components: { schemas: Schemas } }} Description
+ * @typedef {{ requestBody: { content: Record<string, { schema: Schema }> } }} Operation
+ * @typedef {{ tags: { name: string }[], paths: Record<string, { post: Operation }>, components: { schemas: Schemas } }} Description
  */
 
 /**
@@ -25,6 +28,8 @@ const OWN_OBJECTS = [
   [/^db\./, "records", "T"],
   [/^(event|mq)\./, "message", "T"],
 ];
+
+const BYTES_TYPE = "string | Blob | ArrayBufferLike | ArrayBufferView";
 
 /** @param {Schema} reference */
 const nameOf = (reference) => reference.$ref?.split("/").pop() ?? "";
@@ -46,6 +51,13 @@ export function refine([document, ...more]) {
   Object.assign(schemas["db.CountResponse"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
   // The description has free-form JSON here.
   Object.assign(schemas["db.SearchRequest"]?.properties?.near ?? {}, { typescript: "string | number[]" });
+  for (const [address, { post }] of Object.entries(document.paths)) {
+    for (const path of BYTES_FIELDS[address.split("/").slice(2).join(".").toLowerCase()] ?? []) {
+      const field = fieldAt(post.requestBody.content["application/json"].schema, path, schemas);
+      // `bytesFields` covers a request's own fields of bytes.
+      if (field && (field.format !== "byte" || path.includes("."))) field.typescript = BYTES_TYPE;
+    }
+  }
   for (const [name, schema] of Object.entries(schemas)) {
     for (const [pattern, field, typescript] of OWN_OBJECTS) {
       const property = pattern.test(name) ? schema.properties?.[field] : undefined;
@@ -64,6 +76,20 @@ export function refine([document, ...more]) {
   }
   markReferences(document.paths, schemas);
   return document;
+}
+
+/**
+ * Returns the schema at a path such as `attachments.*.content`.
+ * @param {Schema} schema @param {string} path @param {Schemas} schemas
+ */
+function fieldAt(schema, path, schemas) {
+  /** @type {Schema | undefined} */
+  let part = schema;
+  for (const key of path.split(".")) {
+    if (part?.$ref) part = schemas[nameOf(part)];
+    part = key === "*" ? part?.items : part?.properties?.[key];
+  }
+  return part;
 }
 
 /**

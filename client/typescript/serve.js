@@ -1,5 +1,7 @@
 // Serves the endpoints of an installation, through `package.Serve` and `package.Reply`.
 
+import { withBase64 } from "./bytes.js";
+import { toPlainJson } from "./json.js";
 import { CommonsError, encode, mayPass, wait } from "./transport.js";
 
 /**
@@ -30,6 +32,9 @@ export class Refusal extends Error {
     this.data = data;
   }
 }
+
+/** @type {(value: unknown, what: string) => Promise<unknown>} */
+const plainReply = async (value, what) => withBase64((bytes) => toPlainJson(value, what, { bytes }));
 
 /** @param {unknown} error */
 const workerMayRetry = (error) =>
@@ -129,10 +134,11 @@ class Registration {
       // JSON would turn a Map, an Error or a Response into an empty object.
       const kind = Object.prototype.toString.call(response);
       if (kind !== "[object Object]") throw new TypeError(`${endpoint} must return a plain object, but returned ${kind}`);
-      return { response };
+      return { response: await plainReply(response, `the reply of ${endpoint}`) };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      return { error: { reason: error.reason, detail: error.message, retry_after_ms: Math.ceil(error.retryAfterMs), data: error.data } };
+      const data = await plainReply(error.data, `the data of the refusal ${error.reason}`);
+      return { error: { reason: error.reason, detail: error.message, retry_after_ms: Math.ceil(error.retryAfterMs) || 0, data } };
     }
   }
 

@@ -1,7 +1,9 @@
-// Runs a callback as a transaction of a database. Functions use this file too, so it imports nothing.
+// Runs a callback as a transaction of a database. Functions use this file too.
 //
 // The callback reads normally, and its writes are collected. One `db.Transact` then makes the writes, provided that
 // every read still gives the same result. `types.d.ts` documents the methods.
+
+import { toPlainJson } from "./json.js";
 
 /**
  * @typedef {Record<string, any>} DbFields
@@ -120,7 +122,7 @@ class Transaction {
  * @param {DbFields} value
  * @returns {DbFields}
  */
-const snapshot = (value) => JSON.parse(JSON.stringify(value, (_, part) => (typeof part === "bigint" ? String(part) : part)));
+const snapshot = (value) => JSON.parse(JSON.stringify(toPlainJson(value, "the request")));
 
 /** @param {DbFields} options */
 function refuseOptions(options) {

@@ -5,10 +5,9 @@
 // refuses a wrong one. They are inherited, so that the object's own members cost nothing more.
 
 import { actorProxy } from "../../client/typescript/actor.js";
+import { SERVICES } from "../../client/typescript/requests.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
-import { Blob } from "./blob.js";
-import { Buffer } from "./buffer.js";
-import { pending, setTimeout } from "./host.js";
+import { setTimeout } from "./host.js";
 import { CommonsError } from "./network.js";
 
 /**
@@ -16,12 +15,6 @@ import { CommonsError } from "./network.js";
  * @typedef {(request?: Fields, options?: Fields) => Promise<any>} Method
  */
 
-/** Any other member of `commons` is undefined, because scripts add their own. A test looks for every service here. */
-const SERVICES = `account actor address ai analytics answer app avatar bitcoin cache carbon chat comments contact cron crypto
-  currency db dns email emoji ethereum evchargers event file forex function geocoding gifs github google
-  helloworld holidays id image ip joke lists location memegen minecraft movie mq news nft notes otp package password
-  ping place postcode prayer price qr quran routing rss search secret sentiment sms space spam stock stream
-  sunnah thumbnail time translate tunnel twitter url user vehicle wallet weather wordle workflow youtube`.split(/\s+/);
 /** The endpoints that are streams. A test compares this list with the catalogue. */
 const STREAMS = [
   ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.Watch", "db.WatchPage", "event.Consume"],
@@ -71,6 +64,7 @@ function addServices(commons, isOfScript) {
   inherit(commons, (name) => {
     if (isOfScript(name)) return undefined;
     if (name === "service") return service;
+    // Any other member is undefined, because scripts add their own.
     return SERVICES.includes(name) ? withMethods(name === "workflow" ? workflow : {}, name) : undefined;
   });
   withMethods(commons.stream, "stream");
@@ -104,10 +98,7 @@ function methodOf(commons, service, name) {
     return (request, options) => open(commons, service, endpoint, request, options);
   }
   /** @type {Method} */
-  const call = async (request, options) => {
-    const hasBinary = request && Object.values(request).some(isBinary);
-    return commons.call(service, endpoint, hasBinary ? await pending(encodeBinary(request)) : (request ?? {}), only("key", options));
-  };
+  const call = async (request, options) => commons.call(service, endpoint, request ?? {}, only("key", options));
   if (!service.includes("-")) return withPaging(call);
   // Only the node knows which endpoints of an installation are streams. It says so without running anything.
   return withPaging(async (request, options) => {
@@ -135,19 +126,6 @@ function only(known, options) {
     if (name !== known && options[name] !== undefined) throw new TypeError(`${name}: in deployed code, this call has only the option ${known}`);
   }
   return options;
-}
-
-/** @param {unknown} value */
-const isBinary = (value) => typeof value === "object" && (value instanceof Blob || value instanceof ArrayBuffer || ArrayBuffer.isView(value));
-
-/** Returns the request with base64 in place of each field that is binary. @param {Fields} request */
-async function encodeBinary(request) {
-  const encoded = { ...request };
-  const encode = async (/** @type {string} */ name) => {
-    encoded[name] = Buffer.from(await new Blob([request[name]]).arrayBuffer()).toString("base64");
-  };
-  await Promise.all(Object.keys(request).filter((name) => isBinary(request[name])).map(encode));
-  return encoded;
 }
 
 /** Adds `pages` and `items` to a method. They follow the `cursor` of its replies. @param {Method} call */

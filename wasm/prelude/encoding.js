@@ -122,6 +122,3 @@ expose(TextEncoder, TextDecoder);
  */
 export const define = (object, key, value) =>
   void Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
-
-/** @param {unknown} body */
-export const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));

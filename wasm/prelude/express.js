@@ -1,8 +1,11 @@
 // The `req` and `res` arguments of a handler in the style of Express.
 
+import { toPlainJson } from "../../client/typescript/json.js";
+import { Blob } from "./blob.js";
 import { decode, define } from "./encoding.js";
 import { newResponse } from "./fetch.js";
 import { Headers, copyHeaders, setDefaultType } from "./headers.js";
+import { WITH_BUFFERS } from "./json.js";
 import { parseQuery } from "./url.js";
 
 /** @typedef {{ method: string, url: string }} Head */
@@ -116,12 +119,12 @@ export class ServerResponse {
   /** @param {unknown} value */
   json(value) {
     setDefaultType(this.#headers, TYPES.json);
-    return this.end(JSON.stringify(value));
+    return this.end(JSON.stringify(toPlainJson(value, "the response", WITH_BUFFERS)));
   }
 
   /** @param {unknown} [body] */
   send(body) {
-    const isBytes = body instanceof ArrayBuffer || ArrayBuffer.isView(body) || body instanceof ReadableStream;
+    const isBytes = body instanceof ArrayBuffer || ArrayBuffer.isView(body) || body instanceof ReadableStream || body instanceof Blob;
     return isBytes || body === undefined || typeof body === "string" ? this.end(body) : this.json(body);
   }
 

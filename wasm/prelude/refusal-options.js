@@ -1,7 +1,8 @@
 // Checks the options of a `Refusal`, for endpoints and for actors.
 
-import { encode, jsonOf } from "./encoding.js";
+import { encode } from "./encoding.js";
 import { host } from "./host.js";
+import { jsonOf } from "./json.js";
 
 const DATA_BYTES_MAX = 4096;
 
@@ -13,17 +14,19 @@ export function checkedOptions(reason, { retryAfterMs, data } = {}) {
   /** @param {string} why */
   const leaveOut = (why) => void host("log", '"warn"', `an option of the refusal ${reason} is left out: ${why}`);
   if (retryAfterMs !== undefined && !Number.isFinite(retryAfterMs)) retryAfterMs = leaveOut("retryAfterMs must be a number");
-  if (data !== undefined && !isSmallObject(data)) data = leaveOut(`data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`);
+  const problem = data !== undefined && problemOf(data);
+  if (problem) data = leaveOut(problem);
   return { retryAfterMs, data };
 }
 
-/** @param {unknown} value */
-function isSmallObject(value) {
+/** Returns why a value cannot be the data of a refusal, if it cannot. @param {unknown} data */
+function problemOf(data) {
   try {
-    const json = jsonOf(value);
+    const json = jsonOf(data, "data");
     // JSON escapes a lone surrogate, which the node could not read.
-    return json[0] === "{" && encode(json).byteLength <= DATA_BYTES_MAX && !/\\ud[89a-f]/.test(json.replaceAll("\\\\", ""));
-  } catch {
-    return false;
+    const fits = json[0] === "{" && encode(json).byteLength <= DATA_BYTES_MAX && !/\\ud[89a-f]/.test(json.replaceAll("\\\\", ""));
+    return !fits && `data must be a JSON object of at most ${DATA_BYTES_MAX} bytes`;
+  } catch (error) {
+    return String(Object(error).message);
   }
 }

@@ -1,12 +1,12 @@
 // Runs a test file for `commons test`. The command line sends the harness, which implements the object `t`.
 
 import { actorProxy } from "../../client/typescript/actor.js";
-import { keepUndefined } from "../../client/typescript/ids.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { withPaging } from "./client.js";
 import { describe } from "./console.js";
-import { decode, jsonOf } from "./encoding.js";
+import { decode } from "./encoding.js";
 import { send, setTimeout, unhandled } from "./host.js";
+import { jsonOf, requestOf } from "./json.js";
 import { failureOf } from "./network.js";
 
 /** The entrypoint of a test file. It is also the service that the harness calls. */
@@ -20,7 +20,7 @@ export const TEST_HANGS = '{"hangs":true}';
  */
 async function request(operation, args = {}) {
   const failure = failureOf("test", operation);
-  const reply = await send("call", [TEST_ENTRYPOINT, operation, ""], jsonOf(args));
+  const reply = await send("call", [TEST_ENTRYPOINT, operation, ""], jsonOf(args, "the argument"));
   if (reply.error) throw Object.assign(failure(reply.error), { message: reply.error.detail });
   return JSON.parse(decode(reply.body));
 }
@@ -32,7 +32,7 @@ async function request(operation, args = {}) {
 export async function runTest(exports, body) {
   const { harness, input } = JSON.parse(body);
   const run = new Function(`"use strict"; ${harness.replace(/^export default /m, "const $run = ")}\n;return $run;`)();
-  const host = { request, describe, actorProxy, keepUndefined, runTransaction, withPaging };
+  const host = { request, describe, actorProxy, requestOf, runTransaction, withPaging };
   const result = await run(exports, host, input).catch((/** @type {unknown} */ error) => ({ failure: describe(error) }));
   // Waiting sends the last requests, and lets the last promises settle.
   await new Promise((resolve) => setTimeout(resolve, 1));

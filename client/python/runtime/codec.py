@@ -2,6 +2,7 @@
 
 import base64
 import json
+import math
 from collections.abc import Mapping
 from typing import Any
 
@@ -25,13 +26,35 @@ def encode(request: Mapping[str, Any]) -> bytes:
 
 
 def to_json(value: object) -> bytes:
-    return json.dumps(value, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+    """Returns the JSON of a value. If JSON has no form for a part of it, the error names that field."""
+    try:
+        return json.dumps(value, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+    except (TypeError, ValueError):
+        _check(value, "", frozenset())
+        raise
 
 
 def _encode_bytes(value: object) -> str:
     if isinstance(value, bytes | bytearray | memoryview):
         return base64.b64encode(value).decode()
     raise TypeError(f"a request cannot contain a value of the type {type(value).__name__}")
+
+
+def _check(value: object, path: str, containers: frozenset[int]) -> None:
+    """Raises an error for the first part that is not JSON. `containers` has the ids of the dicts and lists around the value."""
+    subject = f"the field {path.removeprefix('.')}" if path else "the value"
+    if id(value) in containers:
+        raise ValueError(f"{subject} must be JSON, but is a circular reference") from None
+    if isinstance(value, dict):
+        for key, item in value.items():
+            _check(item, f"{path}.{key}", containers | {id(value)})
+    elif isinstance(value, list | tuple):
+        for at, item in enumerate(value):
+            _check(item, f"{path}[{at}]", containers | {id(value)})
+    elif isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"{subject} must be JSON, but is {value}") from None
+    elif not isinstance(value, str | int | float | bytes | bytearray | memoryview | None):
+        raise TypeError(f"{subject} must be JSON, but is of the type {type(value).__name__}") from None
 
 
 def decode(value: Any, shape: str, shapes: Shapes) -> Any:

@@ -21,6 +21,7 @@ export async function typed(commons: Commons, file: Blob, request: DbReadRequest
   titles.push(await commons.transaction("app", async (tx) => (await tx.get<Photo>("photos", "1"))?.title ?? ""));
   await commons.image.upload({ file, name: "dunes.png" });
   await commons.image.upload({ file: new Uint8Array(await file.arrayBuffer()), name: "dunes.png" });
+  await commons.email.send({ from: "Shop", to: "ada@example.com", subject: "Dunes", attachments: [{ name: "dunes.png", content: file }] });
   const { secret } = await commons.account.createPublishableToken({ scopes: ["user"] });
   const user: User = await commons.auth.signIn({ email: "ada@example.com", password: secret });
   return [untyped, user];

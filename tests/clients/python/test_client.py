@@ -72,7 +72,7 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.failure(self.commons.db.read, table="refused", id=None).reason, "bad_id")
 
     def test_warnings_of_db_are_logged_once(self):
-        tables = {"posts": {"schema": {"properties": {"title": {"format": "email"}}}}}
+        tables = {"posts": {"rules": {"read": "a.b == 1 and a.c == 1"}}}
         with self.assertLogs("commons_client") as caught:
             replies = [self.commons.db.set_schema(database="typos", tables=tables) for _ in range(2)]
         self.assertEqual(caught.output, [f"WARNING:commons_client:db/SetSchema warns: {replies[1]['warnings'][0]}"])
@@ -138,7 +138,8 @@ class ClientTest(unittest.TestCase):
         for options in [{"url": "localhost:8080"}, {"url": []}, {"token": "a\nb"}, {"timeout_s": 0}]:
             self.assertRaises(ValueError, Commons, **options)
         self.assertRaises(ValueError, self.proxied.cache.set, key="k", value="v", request_id="a b")
-        self.assertRaises(TypeError, self.proxied.db.create, record={"set": {1}})
+        self.assertRaisesRegex(TypeError, r"record\.set .* set", self.proxied.db.create, record={"set": {1}})
+        self.assertRaisesRegex(ValueError, r"record\.all\[1] .* nan", self.proxied.db.create, record={"all": [1, float("nan")]})
         self.assertEqual(self.proxy.connections, 0)
 
     def test_pages_follow_the_cursor_over_one_connection(self):

@@ -5,6 +5,7 @@ import (
 	"commons/helloworld"
 	"commons/wallet"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -48,6 +49,39 @@ func TestAWriteWhoseReplyIsLostCountsOnce(t *testing.T) {
 	reply, err := wallet.On(connect(losesReplies, badGateway)).Credit(ctx, wallet.CreditRequest{Amount: 1<<53 + 1, Reference: "tip"})
 	if err != nil || reply.Balance != 1<<53+1 || <-statuses != 200 {
 		t.Fatal(reply, err)
+	}
+}
+
+func TestNilSlicesAndMapsAreSentAsEmptyOnes(t *testing.T) {
+	type embedded struct{ Inner []int }
+	type request struct {
+		embedded
+		List    []string
+		Map     map[string]int
+		Bytes   []byte
+		Nested  []map[string]any
+		Pointer *struct{ List []int }
+		Absent  *[]int
+		Raw     json.RawMessage
+		Time    time.Time
+		Omitted []int `json:",omitempty"`
+		Skipped any   `json:"-"`
+	}
+	bodies := make(chan []byte, 1)
+	records := serve(t, func(reply http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		bodies <- body
+		fmt.Fprint(reply, "{}")
+	})
+	sent := &request{Nested: []map[string]any{nil, {"ids": []string(nil), "none": nil}}, Pointer: &struct{ List []int }{}}
+	sent.Skipped = sent
+	if _, err := commons.Call[any](ctx, connect(records), "shop-prices/Quote", sent); err != nil {
+		t.Fatal(err)
+	}
+	expected := `{"Inner":[],"List":[],"Map":{},"Bytes":"","Nested":[{},{"ids":[],"none":null}],"Pointer":{"List":[]},` +
+		`"Absent":null,"Raw":null,"Time":"0001-01-01T00:00:00Z"}`
+	if body := string(<-bodies); body != expected || sent.List != nil || sent.Pointer.List != nil || sent.Nested[0] != nil {
+		t.Fatal(body, sent)
 	}
 }
 

@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 const OWN: &str = "commons:";
 /// The folder of the prelude that has Node's modules.
 const NODE_FOLDER: &str = "./node/";
+/// The folder of the modules that the prelude shares with the JavaScript client.
+const CLIENT_FOLDER: &str = "../../client/typescript/";
 /// See [`mark_assignments`]. It has more than 23 letters, because that length is encoded like a dot.
 const MARKER: &str = "__member_that_the_script_assigns_";
 /// The code that a script needs before it can read `RegExp.$1` and the like.
@@ -22,6 +24,7 @@ pub fn resolve(importer: &str, specifier: &str) -> Result<String, String> {
         (None, _) => node_module(specifier.strip_prefix("node:").unwrap_or(specifier))?,
         (Some(own), Some((".", file))) if own.starts_with(NODE_FOLDER) => format!("{NODE_FOLDER}{file}"),
         (Some(own), Some(("..", file))) if own.starts_with(NODE_FOLDER) => format!("./{file}"),
+        (Some(own), Some((".", file))) if own.starts_with(CLIENT_FOLDER) => format!("{CLIENT_FOLDER}{file}"),
         (Some(_), _) => specifier.into(),
     };
     Ok(format!("{OWN}{path}"))
