@@ -1,6 +1,7 @@
 // Keeps the end user's session: signs in and out, stores the session, and renews its access token.
 // `types.d.ts` documents the public methods.
 
+import { SESSION_KEY_PREFIX, SessionStore, firstId } from "./sessions.js";
 import { asCommonsError, nodeError, randomKey } from "./transport.js";
 
 /**
@@ -8,7 +9,8 @@ import { asCommonsError, nodeError, randomKey } from "./transport.js";
  * @import { User } from "./types.js"
  * @typedef {{ user: User, access_token: string, expires: string | number, session_id: string, password_removed?: boolean,
  *   needs_second_factor?: boolean }} SignedIn
- * @typedef {SignedIn & { renewAt: number }} Stored `renewAt` is in milliseconds on this device's clock.
+ * @typedef {SignedIn & { renewAt: number, issuer: string }} Stored `renewAt` is in milliseconds on this device's clock.
+ *   `issuer` identifies the token with which the access token was requested.
  */
 
 /** The share of an access token's lifetime after which it is renewed. */
@@ -29,26 +31,27 @@ const REPEATABLE = ["second_factor", "sign_in_again", "password_needed", "too_ma
 /** @type {(reason: string, detail: string) => Error} */
 const unauthorized = (reason, detail) => nodeError({ detail, code: 401, reason, outcome: "not_run", source: "client" });
 
-/**
- * Returns the part of a session's id that no renewal changes.
- * @type {(stored: Stored | undefined) => string | undefined}
- */
-const firstId = (stored) => stored?.session_id?.split(".")[0];
-
 /** One sign-in. A call or stream stays with the session under which it began, so it never runs as somebody else. */
 export class Session {
   #ended = new AbortController();
   /** @type {Promise<void> | undefined} */
   #renewal;
   #refresh;
+  #planRenewal;
+  /** The number of the session's open streams. */
+  streams = 0;
+  /** After a failed renewal, the time before which no other is due. */
+  pausedUntil = 0;
 
   /**
    * @param {Stored} stored
    * @param {(session: Session) => Promise<void>} refresh
+   * @param {() => void} planRenewal
    */
-  constructor(stored, refresh) {
+  constructor(stored, refresh, planRenewal) {
     this.stored = stored;
     this.#refresh = refresh;
+    this.#planRenewal = planRenewal;
   }
 
   get accessToken() {
@@ -58,6 +61,29 @@ export class Session {
   /** Aborts when the session ends. */
   get signal() {
     return this.#ended.signal;
+  }
+
+  /** The time until the next renewal is due. */
+  get dueInMs() {
+    return Math.max(this.stored.renewAt, this.pausedUntil) - Date.now();
+  }
+
+  /**
+   * Keeps the session renewed for a stream, until `signal` aborts or the returned function is called.
+   * @param {AbortSignal | undefined} signal
+   */
+  hold(signal) {
+    let isHeld = true;
+    const release = () => {
+      if (isHeld) this.streams--;
+      isHeld = false;
+      signal?.removeEventListener("abort", release);
+      this.#planRenewal();
+    };
+    signal?.addEventListener("abort", release);
+    this.streams++;
+    this.#planRenewal();
+    return release;
   }
 
   /** Concurrent callers share one renewal. */
@@ -72,8 +98,7 @@ export class Session {
 
 export class Auth {
   #transport;
-  #storage;
-  #key;
+  #store;
   /** @type {Session | undefined} */
   #session;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -90,13 +115,11 @@ export class Auth {
    */
   constructor(transport, { token, storage = pageStorage() }) {
     this.#transport = transport;
-    this.#storage = storage;
-    // Two applications on one origin have different tokens, and must not share a session.
-    this.#key = `commons.session.${token?.slice(-8) ?? ""}`;
+    this.#store = new SessionStore(storage, token);
     this.#load();
     if (!storage || !globalThis.document) return;
     // Another tab has changed the session. The key is null if it has cleared the storage.
-    addEventListener("storage", ({ key }) => (key === null || key === this.#key) && this.#load());
+    addEventListener("storage", ({ key }) => (key === null || key.startsWith(SESSION_KEY_PREFIX)) && this.#load());
   }
 
   get session() {
@@ -114,7 +137,7 @@ export class Auth {
 
   async accessToken() {
     const session = this.#session;
-    // The timer is late after a reload, and on a device that has slept.
+    // A server has no timer, and that of a page is late after a reload and on a device that has slept.
     if (session && session.stored.renewAt <= Date.now()) await session.renew();
     return session && !session.signal.aborted ? session.accessToken : null;
   }
@@ -303,9 +326,17 @@ export class Auth {
       if (session === this.#session && !this.#adoptNewerId(session) && session.stored.session_id === sent) this.#save(reply);
     } catch (error) {
       if (session !== this.#session) return;
+      const { code, source } = asCommonsError(error);
       // Only a refusal ends the session. It survives a lost connection, an outage and a rate limit.
-      if ([400, 401, 403, 404].includes(asCommonsError(error).code)) this.#save(undefined);
-      else this.#planRenewal(RENEWAL_PAUSE_MS);
+      if (![400, 401, 403, 404].includes(code)) {
+        session.pausedUntil = Date.now() + RENEWAL_PAUSE_MS;
+        this.#planRenewal();
+      } else if (source === "service") {
+        this.#save(undefined);
+      } else {
+        // The node has refused this client's token, so the session stays stored for a page that has a new one.
+        this.#use(undefined);
+      }
     }
   }
 
@@ -326,50 +357,55 @@ export class Auth {
     this.#use(this.#read());
   }
 
-  /** @returns {Stored | undefined} */
+  /**
+   * Returns the stored session. If a client with another token has stored it, its access token has that token's scopes.
+   * This client then keeps its own access token, or gets one before its next call.
+   * @returns {Stored | undefined}
+   */
   #read() {
-    try {
-      const stored = JSON.parse(this.#storage?.getItem(this.#key) ?? "null");
-      return stored?.access_token && stored.user ? stored : undefined;
-    } catch {
-      return undefined;
-    }
+    const shared = this.#store.read();
+    const { issuer } = this.#store;
+    if (!shared || shared.issuer === issuer) return shared;
+    const own = this.#session?.stored;
+    const isCurrent = own?.issuer === issuer && firstId(own) === firstId(shared) && own.needs_second_factor === shared.needs_second_factor;
+    return isCurrent ? { ...shared, issuer, access_token: own.access_token, renewAt: own.renewAt } : { ...shared, renewAt: 0 };
   }
 
   /** @param {SignedIn | undefined} reply */
   #save(reply) {
     const lifetimeMs = Number(reply?.expires) * 1000 - Date.now();
-    const stored = reply && { ...reply, renewAt: Date.now() + Math.max(RENEWAL_PAUSE_MS, lifetimeMs * RENEW_AFTER) };
-    try {
-      if (stored) this.#storage?.setItem(this.#key, JSON.stringify(stored));
-      else this.#storage?.removeItem(this.#key);
-    } catch {
-      // The storage is full or blocked, so the session lasts only as long as the page.
-    }
+    const renewAt = Date.now() + Math.max(RENEWAL_PAUSE_MS, lifetimeMs * RENEW_AFTER);
+    const stored = reply && { ...reply, renewAt, issuer: this.#store.issuer };
+    this.#store.write(stored);
     this.#use(stored);
   }
 
   /** @param {Stored | undefined} stored */
   #use(stored) {
-    clearTimeout(this.#timer);
-    if (stored) this.#planRenewal(stored.renewAt - Date.now());
     this.#hadSession ||= Boolean(stored);
     for (const listener of this.#updateListeners) queueMicrotask(listener);
     // Setting up a required second factor completes a sign-in, so listeners hear of it.
     if (firstId(stored) === firstId(this.#session?.stored) && Boolean(stored?.needs_second_factor) === this.needsSecondFactor) {
       if (stored && this.#session) this.#session.stored = stored;
+      this.#planRenewal();
       return;
     }
     this.#session?.end();
-    this.#session = stored && new Session(stored, (session) => this.#refresh(session));
+    this.#session = stored && new Session(stored, (session) => this.#refresh(session), () => this.#planRenewal());
+    this.#planRenewal();
     // A listener that throws must not fail the sign-in or stop the other listeners.
     for (const listener of this.#listeners) queueMicrotask(() => listener(this.user));
   }
 
-  /** @param {number} ms */
-  #planRenewal(ms) {
+  /**
+   * Outside a page, only an open stream gets a timer. A client that a server has made for one request would otherwise go on
+   * replacing the session's id, which the browser never learns.
+   */
+  #planRenewal() {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#session?.renew(), Math.min(Math.max(ms, 0), TIMER_MS_MAX));
+    const session = this.#session;
+    if (!session || !(globalThis.document || session.streams)) return;
+    this.#timer = setTimeout(() => session.renew(), Math.min(Math.max(session.dueInMs, 0), TIMER_MS_MAX));
     // In Node, the timer must not keep the process alive.
     this.#timer.unref?.();
   }

@@ -2,7 +2,7 @@
 
 import { positionOf } from "./positions.js";
 import { SharedSocket } from "./socket.js";
-import { CommonsError, encode, mayPass, wait } from "./transport.js";
+import { CommonsError, anySignal, encode, mayPass, wait } from "./transport.js";
 
 /**
  * @import { Attempt, Options, Transport } from "./transport.js"
@@ -10,7 +10,8 @@ import { CommonsError, encode, mayPass, wait } from "./transport.js";
  * @import { Fields } from "./positions.js"
  * @import { StreamOptions } from "./types.js"
  * @typedef {StreamOptions & { session: Session | undefined }} OpenOptions
- * @typedef {{ items: AsyncGenerator<Fields, void>, time?: string | undefined, release?: () => void }} Opened
+ * @typedef {{ items: AsyncGenerator<Fields, void>, time?: string | undefined, release?: () => void, signal?: AbortSignal }} Opened
+ *   `signal` is that of the HTTP request, which must be kept for as long as the stream is open.
  */
 
 /** A frame holds 64 KiB, and a character takes up to three bytes. A longer request goes over HTTP. */
@@ -45,8 +46,7 @@ export class Streams {
    * @param {OpenOptions} given
    */
   async open(endpoint, request, given) {
-    const signals = [given.signal, given.session?.signal].filter((signal) => signal !== undefined);
-    const options = { ...given, signal: signals.length > 1 ? AbortSignal.any(signals) : signals[0] };
+    const options = { ...given, signal: anySignal(given.signal, given.session?.signal) };
     const items = this.#follow(endpoint, { ...request }, options);
     // A generator that has started runs its `finally` block even if the caller closes it without reading.
     await items.next();
@@ -64,6 +64,7 @@ export class Streams {
     /** @type {Opened | undefined} */
     let stream = await this.#connect(endpoint, request, options);
     position?.opened?.(stream.time);
+    const releaseSession = options.session?.hold(options.signal);
     try {
       yield;
       for (let pause = REOPEN_PAUSE_MS_MIN; ; pause = Math.min(2 * pause, REOPEN_PAUSE_MS_MAX)) {
@@ -98,6 +99,7 @@ export class Streams {
       if (error instanceof CommonsError && error.code === 401) void options.session?.renew();
       throw error;
     } finally {
+      releaseSession?.();
       stream?.release?.();
     }
   }
@@ -128,8 +130,9 @@ export class Streams {
       }
       // There is no socket, or it never worked.
       const released = new AbortController();
-      const closable = { ...attempt, signal: AbortSignal.any([attempt.signal, released.signal]) };
-      return { items: await this.#transport.stream(`/v1/${endpoint}`, body, closable, signal), release: () => released.abort() };
+      const closable = { ...attempt, signal: anySignal(attempt.signal, released.signal) };
+      const items = await this.#transport.stream(`/v1/${endpoint}`, body, closable, signal);
+      return { items, release: () => released.abort(), signal: closable.signal };
     });
   }
 

@@ -13,7 +13,13 @@ export interface Options {
   /** Used instead of the global `WebSocket`, which Node has from version 22. */
   WebSocket?: new (url: string) => unknown;
   /** Where the user's session is kept. Default: `localStorage` in a page. With `null` it is kept only in memory. */
-  storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
+  storage?: {
+    getItem(key: string): string | null;
+    setItem(key: string, value: string): void;
+    removeItem(key: string): void;
+    readonly length?: number;
+    key?(index: number): string | null;
+  } | null;
   /** The release of a page, which `commons push` sets. A table that has been converted since refuses its writes. */
   release?: string;
   /** Called for each warning in a reply of `db`, such as one about a misspelt field in a query. Default: `console.warn`, once for each. */
@@ -59,6 +65,8 @@ export class CommonsError extends Error {
 /** The session as whose user a call is made. */
 export interface Credentials {
   readonly accessToken: string;
+  /** The time until the access token should be replaced. */
+  readonly dueInMs: number;
   /** Tries to replace the access token. It never rejects. */
   renew(): Promise<void>;
 }
@@ -91,5 +99,6 @@ export function asCommonsError(cause: unknown): CommonsError;
 export function nodeError(object: object, traceId?: string): CommonsError;
 export function mayPass(error: CommonsError): boolean;
 export function encode(request: unknown): string;
+export function anySignal<Last extends AbortSignal | undefined>(first: AbortSignal | undefined, last: Last): AbortSignal | Last;
 export function randomKey(): string;
 export function wait(ms: number, signal?: AbortSignal, until?: Promise<void>): Promise<void>;

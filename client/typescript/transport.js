@@ -1,5 +1,7 @@
 // Calls over HTTP: one idempotency key, as many tries as the time allows, one answer. `transport.d.ts` documents the options.
 
+import { toPlainJson } from "./json.js";
+
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -7,6 +9,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const FUNCTION_TIMEOUT_MS = 960_000;
 /** A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome. */
 const WORKER_SEARCH_MS = 3000;
+const RENEWAL_WAIT_MS = 5000;
 /** The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen. */
 const RUNS_FUNCTION = /^\/v1\/([\w-]+\.)*(function\/Call$|\w*-[\w-]*\/)/;
 const STILL_RUNNING_HINT = "The function may still be running. Set a longer `timeoutMs`, or call again with this error's `idempotencyKey`.";
@@ -44,7 +47,7 @@ export const nodeError = (object, traceId) => Object.assign(new CommonsError(obj
 /** Returns the error that a node sent in an HTTP response, with that response's trace id. */
 const responseError = (object, response) => nodeError(object, response.headers?.get("Commons-Trace-Id"));
 
-export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
+export const encode = (request) => JSON.stringify(toPlainJson(request ?? {}, "the request"));
 
 /** Returns a listener that logs each distinct warning once. */
 function warnOnce() {
@@ -130,6 +133,8 @@ export class Transport {
     const tryMs = this.#urls.length > 1 && !isPaid ? timeoutMs / 2 : timeoutMs;
     let known = "not_run";
     let renewed = false;
+    // The access token may still work, so a renewal that hangs must leave time for the call.
+    if (session?.dueInMs <= 0 && !signal?.aborted) await wait(Math.min(timeoutMs / 2, RENEWAL_WAIT_MS), signal, session.renew());
     for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
       const node = this.#current;
       const leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
@@ -172,7 +177,7 @@ export class Transport {
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(new Error(`${url} took more than ${withinMs} ms`)), withinMs);
     try {
-      return await run({ ...attempt, signal: signal ? AbortSignal.any([signal, late.signal]) : late.signal });
+      return await run({ ...attempt, signal: anySignal(signal, late.signal) });
     } finally {
       clearTimeout(timer);
     }
@@ -209,6 +214,18 @@ async function* items(reader, signal, response) {
     // Fails only if the stream broke, which has been thrown.
     reader.cancel().catch(() => {});
   }
+}
+
+/** The sources of each combined signal. Node 20 holds them only weakly, and collects an `AbortSignal.timeout` before it fires. */
+const signalSources = new WeakMap();
+
+/** Returns a signal that aborts when one of the given ones does. It works for as long as the caller keeps it. */
+export function anySignal(...given) {
+  const signals = given.filter(Boolean);
+  if (signals.length < 2) return signals[0];
+  const combined = AbortSignal.any(signals);
+  signalSources.set(combined, signals);
+  return combined;
 }
 
 /** Not `randomUUID`: pages on plain HTTP lack it. */

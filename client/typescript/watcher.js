@@ -1,6 +1,6 @@
 // Follows an actor's events and, with `presence`, its other watchers.
 
-import { CommonsError, mayPass } from "./transport.js";
+import { CommonsError, anySignal, mayPass } from "./transport.js";
 
 /**
  * @import { Fields } from "./positions.js"
@@ -35,7 +35,7 @@ export function watchActor(service, actor, options = {}) {
  */
 async function openWatcher(service, actor, { after, presence, data, ...options }) {
   const closing = new AbortController();
-  const signal = options.signal ? AbortSignal.any([options.signal, closing.signal]) : closing.signal;
+  const signal = anySignal(options.signal, closing.signal);
   const items = await service.watch({ ...actor, after, presence, data }, { ...options, signal });
   /** @type {Map<string, { user: string, data: unknown }>} */
   const peers = new Map();
