@@ -3,6 +3,7 @@
 use crate::gateway::GuestCall;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::reader::Reader;
+use crate::reasons::FAILED;
 use sdk::records::Inspector;
 use sdk::{EndUser, Error, Reason, Result};
 use std::sync::Arc;
@@ -27,7 +28,8 @@ pub trait Contract: Send + Sync {
     /// Returns whether the guest may only read. Nothing is then stored for retries.
     fn only_reads(&self) -> bool;
     /// Turns the guest's response into the one to store, or fails the pass. `has_acted` tells whether an invocation
-    /// with a request id may have had an effect.
+    /// with a request id may have had an effect. An error with a [status](Error::failed_status) is a limit or an outage
+    /// that the guest has met and passes on.
     fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse>;
     /// Returns the end user or visitor who has called, and for whom `asUser` acts.
     fn user(&self) -> Option<&Arc<EndUser>> {
@@ -37,8 +39,8 @@ pub trait Contract: Send + Sync {
     fn reader(&self) -> Option<&Reader> {
         None
     }
-    /// Fails unless this JSON may be sent to the reader.
-    fn check_item(&self, _json: &[u8]) -> Result<()> {
+    /// Removes from this JSON what the reader must not get, and fails unless the rest may be sent.
+    fn check_item(&self, _json: &mut Vec<u8>) -> Result<()> {
         Ok(())
     }
 }
@@ -47,6 +49,11 @@ pub trait Contract: Send + Sync {
 pub(crate) fn is_plain_refusal(response: &HttpResponse) -> bool {
     let refusal = || wire::endpoint::decode::<Error>(&response.body.0);
     response.status == REFUSED && refusal().is_ok_and(|refusal| refusal.failed_status().is_none())
+}
+
+/// Returns whether the code itself has decided to fail, also by passing on a limit or an outage.
+pub(crate) fn is_failure_of_code(error: &Error) -> bool {
+    error.is(&FAILED) || error.failed_status().is_some()
 }
 
 /// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.

@@ -49,6 +49,7 @@ pub use service::service;
 #[cfg(feature = "implementation")]
 #[doc(hidden)]
 pub mod json_schema {
+    pub use super::service::database::schema::patterns::PatternBudget;
     pub use super::service::database::schema::validator::*;
     pub use crate::service::database::unknown_keywords;
 }

@@ -58,8 +58,8 @@ async function traceIds(url: string, token: string, id: string) {
 
 async function warnings(url: string, token: string) {
   const reported: string[] = [];
-  const commons = new Commons({ url, token, onWarning: (warning, endpoint) => reported.push(`${endpoint} ${warning.includes("format")}`) });
-  await commons.db.setSchema({ database: "typos", tables: { posts: { schema: { properties: { title: { format: "email" } } } } } });
+  const commons = new Commons({ url, token, onWarning: (warning, endpoint) => reported.push(`${endpoint} ${warning.includes("several comparisons")}`) });
+  await commons.db.setSchema({ database: "typos", tables: { posts: { rules: { read: "a.b == 1 and a.c == 1" } } } });
   equal(reported, ["db/SetSchema true"]);
 }
 

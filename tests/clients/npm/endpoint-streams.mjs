@@ -32,6 +32,9 @@ async function checkTransport(name, options) {
     [{ to: 1, end: "misfit" }, [1, "function_failed"]],
   ]) assert.deepEqual(await read(api.count(request)), expected, `${name}: ${JSON.stringify(request)}`);
   assert.equal(await cached(`${name} began`), "1");
+  const items = [];
+  for await (const item of await api.count({ to: 1 })) items.push(item);
+  assert.deepEqual(items, [{ n: 1, padding: "" }]);
 
   const { traceId } = await api.count({ to: 0, end: "refuse" }).then((items) => items.next()).catch((error) => error);
   assert.ok((await owner.account.readTrace({ id: traceId })).spans.length, name);

@@ -114,7 +114,7 @@ impl EndpointTypes {
                     "\nexport type {prefix}Request = {};\n",
                     root_type(&declared.request, Some(Defaults::Optional))
                 );
-                out += &format!("export type {prefix}Response = {};\n", root_type(&declared.response, None));
+                out += &format!("export type {prefix}Response = {};\n", response_type(&declared.response));
                 out += &format!("export type {prefix}Reason = {};\n", type_of(&reasons));
                 let (about, method) = (comment(&declared.summary), method_name(name));
                 let (stream, handler) =
@@ -180,6 +180,11 @@ fn method_name(endpoint: &str) -> String {
 enum Defaults {
     Optional,
     Filled,
+}
+
+/// Without a schema, a reply is any object. `unknown` would refuse a value whose type is an interface.
+fn response_type(declared: &JsonObject) -> String {
+    if declared.0.is_empty() { "{ [field: string]: any }".into() } else { root_type(declared, None) }
 }
 
 fn root_type(declared: &JsonObject, defaults: Option<Defaults>) -> String {

@@ -68,6 +68,9 @@ fn a_syntax_error_reports_its_position_even_if_the_table_does_not_exist() {
         ("a in [1 2]", "9: expected ','"),
         ("a startswith 1", "14: expected a string"),
         ("exists(a", "9: expected ')'"),
+        ("a == 1 and distance(lat, 52.5) < 5", "12: there is no function distance(). The functions are any, count, "),
+        ("lower(trim(a)) == 'b'", "7: there is no function trim()"),
+        ("count(a) > 1", "1: count() cannot be used here"),
     ] {
         Sandbox::new(service()).refuses::<ReadRequest>(json!({"query": query}), BAD_QUERY, &format!("position {why}"));
     }

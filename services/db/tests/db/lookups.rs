@@ -87,16 +87,16 @@ fn reads_and_writes_agree_on_what_a_rule_allows() {
 }
 
 #[test]
-fn testing_the_users_email_against_a_case_sensitive_lookup_gets_a_warning() {
-    for (banned, rule, count) in [
-        ("bans.email", "not $user.email in $banned", 1),
-        ("bans.lower(email)", "not $user.email in $banned", 0),
-        ("bans.user", "not $user in $banned", 0),
+fn testing_the_users_email_against_a_case_sensitive_lookup_is_refused() {
+    for (banned, rule, is_refused) in [
+        ("bans.email", "not $user.email in $banned", true),
+        ("bans.lower(email)", "not $user.email in $banned", false),
+        ("bans.user", "not $user in $banned", false),
     ] {
         let tables = json!({"bans": {"rules": {"read": rule}}});
         let schema = json!({"database": "app", "lookups": {"banned": banned}, "tables": tables});
-        let reply = Sandbox::new(service()).call_json("SetSchema", schema).unwrap();
-        assert_eq!(reply["warnings"].as_array().unwrap().len(), count, "{banned}: {reply}");
+        let error = Sandbox::new(service()).call_json("SetSchema", schema).err();
+        assert_eq!(error.map(|error| error.detail.contains("in lower()")), is_refused.then_some(true), "{banned}");
     }
 }
 

@@ -227,8 +227,6 @@ api_types! {
         pub installation: Installation,
         /// The changes that `breaking` has allowed.
         pub breaking_changes: Vec<String>,
-        /// The keywords of the schemas that have no effect, and may be misspelt.
-        pub warnings: Vec<String>,
     }
 
     /// Switches an installation to an interface, and opens it to calls.

@@ -61,9 +61,10 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
                     request = admit(declared.of_code.get_or_init(|| own), parse(&json)?)?;
                 }
                 Ok::<_, Error>(exact::print(format!(
-                    "[\"{endpoint}\",{request},{},{}]",
+                    "[\"{endpoint}\",{request},{},{},{}]",
                     user_json(caller),
-                    declared.active.stream
+                    declared.active.stream,
+                    Value::from_iter(declared.for_code().errors.keys().cloned())
                 )))
             }
         });
@@ -73,6 +74,9 @@ async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallRes
     match response {
         Err(error) if caller.is_some() && worker_seconds > 0 => {
             Err(hide_details(error, "the endpoint's worker failed"))
+        }
+        Err(error) if caller.is_some() && error.failed_status().is_some() => {
+            Err(Error { detail: "the endpoint cannot finish now: try again later".into(), ..error })
         }
         Err(error) if caller.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),

@@ -1,11 +1,10 @@
 //! Holds an endpoint's requests, replies and refusals to its declaration.
 
-use super::nulls;
-use super::undeclared::RequestSchema;
+use super::undeclared::SideSchema;
+use super::{nulls, trimming};
 use crate::api::*;
 use guest::endpoint::{Contract, REFUSED};
 use guest::http::HttpResponse;
-use guest::rates::LIMIT_REACHED;
 use guest::reader::Reader;
 use guest::reasons::FAILED;
 use lru::LruCache;
@@ -18,8 +17,11 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::{BAD_FIELD, UNKNOWN_FIELD};
+use wire::{BadField, exact};
 
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
+/// The statuses that an endpoint passes on from its own calls, whatever it declares.
+const TEMPORARY: [u16; 3] = [429, 503, 504];
 
 /// A node's compiled declarations, by their text.
 struct Cache(Mutex<LruCache<String, Arc<Compiled>>>);
@@ -57,11 +59,11 @@ pub struct Compiled {
     pub end_users: bool,
     pub visitors: bool,
     pub stream: bool,
-    request_schema: RequestSchema,
+    request_schema: SideSchema,
     request: Validator,
-    pub response_schema: Value,
+    pub response_schema: SideSchema,
     response: Validator,
-    errors: BTreeMap<String, u16>,
+    pub errors: BTreeMap<String, u16>,
 }
 
 impl Compiled {
@@ -80,9 +82,10 @@ impl Compiled {
             visitors: declared.visitors,
             stream: declared.stream,
             request: Validator::new(&request_schema).map_err(bad)?,
-            response: Validator::new(&response_schema).map_err(bad)?,
-            request_schema: RequestSchema::new(request_schema).map_err(bad)?,
-            response_schema,
+            // A reply may hold a stored value that is older than its format.
+            response: Validator::without_formats(&response_schema).map_err(bad)?,
+            request_schema: SideSchema::new(request_schema).map_err(bad)?,
+            response_schema: SideSchema::new(response_schema).map_err(bad)?,
             errors: declared.errors,
         })
     }
@@ -111,13 +114,14 @@ impl Compiled {
 
     /// Fails unless a reply fits its schema.
     pub fn check_reply(&self, reply: Value) -> Result<()> {
-        if !reply.is_object() {
+        if !reply.is_object() || exact::digits(&reply).is_some() {
             return Err(misfit("it must be an object"));
         }
         self.response.problem(reply).map_or(Ok(()), |problem| Err(misfit(&problem)))
     }
 
-    /// Turns a refusal into the response that is stored for it, and fails if it is not declared.
+    /// Turns a refusal into the response that is stored for it. It fails if the refusal is not declared, and with the
+    /// error itself if that is a limit or an outage, so that nothing is stored.
     pub fn refused(&self, body: &[u8], has_acted: bool) -> Result<HttpResponse> {
         let mut refusal = self.refusal(body)?;
         if has_acted {
@@ -133,12 +137,14 @@ impl Compiled {
         let (reason, detail, options): (String, String, Value) = serde_json::from_slice(body).map_err(unreadable)?;
         let undeclared =
             || FAILED.because(format!("the endpoint's errors do not declare the refusal {reason}: {detail}"));
-        // A limit that `asUser` has reached is declared elsewhere, for example by a table.
-        let is_limit = options["isLimit"].as_bool().unwrap_or_default();
-        let code = if is_limit { LIMIT_REACHED.code } else { *self.errors.get(&reason).ok_or_else(undeclared)? };
         // The detail may quote the caller, and a control character could disturb a log or a terminal.
-        let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
-        Ok(with_options(Error { code, reason: reason.into(), ..FAILED.because(detail) }, &options))
+        let printable = detail.replace(|c: char| c.is_control() && c != '\n', " ");
+        let error = with_options(Error { reason: reason.clone().into(), ..FAILED.because(printable) }, &options);
+        if let Some(code) = TEMPORARY.into_iter().find(|code| options["temporaryStatus"] == *code) {
+            let error = Error { code, ..error }.with_failed_at(|at| at.status = Some(code));
+            return Err(if options["source"] == "cluster" { error.by_cluster() } else { error });
+        }
+        Ok(Error { code: *self.errors.get(&reason).ok_or_else(undeclared)?, ..error })
     }
 }
 
@@ -146,11 +152,13 @@ fn misfit(problem: &str) -> Error {
     FAILED.because(format!("the endpoint's reply does not fit its schema: {problem}"))
 }
 
-/// Adds the options `retryAfterMs` and `data` of a script's `Refusal`, which the engine has checked.
+/// Adds the options `retryAfterMs` and `data` of a script's `Refusal`, which the engine has checked, and the `fields`
+/// of a refusal that it passes on.
 fn with_options(mut refusal: Error, options: &Value) -> Error {
     // The cast turns a time that has already passed into 0, and limits a wait to 49 days.
     refusal.retry_after_ms = options["retryAfterMs"].as_f64().unwrap_or_default().ceil() as u32;
-    refusal.with_data(options.get("data").cloned())
+    let fields = Vec::<BadField>::deserialize(&options["fields"]).unwrap_or_default();
+    refusal.with_data(options.get("data").cloned()).with_failed_at(|at| at.fields = fields)
 }
 
 /// The declarations that apply to one call.
@@ -163,19 +171,25 @@ pub struct Declared {
     pub reader: Option<Reader>,
 }
 
+impl Declared {
+    /// Returns the declaration to which the code is held.
+    pub fn for_code(&self) -> &Compiled {
+        self.of_code.get().unwrap_or(&self.active)
+    }
+}
+
 impl Contract for Declared {
     fn only_reads(&self) -> bool {
         self.active.reads
     }
 
-    fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
-        let declared = self.of_code.get().unwrap_or(&self.active);
+    fn check(&self, mut response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
         if response.status != 200 {
-            return declared.refused(&response.body.0, has_acted);
+            return self.for_code().refused(&response.body.0, has_acted);
         }
         // The response of a stream only says that it is complete.
         if self.reader.is_none() {
-            self.check_item(&response.body.0)?;
+            self.check_item(&mut response.body.0)?;
         }
         Ok(response.headers(vec![]))
     }
@@ -188,9 +202,14 @@ impl Contract for Declared {
         self.reader.as_ref()
     }
 
-    fn check_item(&self, json: &[u8]) -> Result<()> {
-        let item = serde_json::from_slice(json).map_err(|why| misfit(&why.to_string()))?;
-        self.of_code.get().unwrap_or(&self.active).check_reply(item)
+    fn check_item(&self, json: &mut Vec<u8>) -> Result<()> {
+        let text = str::from_utf8(json).map_err(|why| misfit(&why.to_string()))?;
+        let mut item = exact::parse(text).map_err(|why| misfit(&why.to_string()))?;
+        let declared = self.for_code();
+        if trimming::remove_undeclared(&declared.response_schema, &mut item) {
+            *json = exact::print(item.to_string()).into_bytes();
+        }
+        declared.check_reply(item)
     }
 }
 

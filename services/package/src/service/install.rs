@@ -28,17 +28,15 @@ pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse>
         scopes.push(SECRET_SCOPE.into());
     }
     Settings::default().scopes(scopes).authorize(&cx, &std::mem::take(&mut req.context), &[])?;
-    let warnings = check(&cx, req.interface.clone()).await?;
-    Ok(inner::call(&cx, StoreRequest { request: req }).await?.warnings(warnings))
+    let declared = req.interface.clone();
+    cx.compute(move || interface::check_new(&declared)).await??;
+    inner::call(&cx, StoreRequest { request: req }).await
 }
 
 pub async fn activate(cx: Cx, req: ActivateRequest) -> Result<ActivateResponse> {
-    check(&cx, req.interface.clone()).await?;
+    let declared = req.interface.clone();
+    cx.compute(move || interface::check(&declared)).await??;
     inner::call(&cx, SwitchRequest { request: req }).await
-}
-
-async fn check(cx: &Cx, declared: Interface) -> Result<Vec<String>> {
-    cx.compute(move || interface::check(&declared)).await?
 }
 
 pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result<PrepareResponse> {
@@ -64,7 +62,7 @@ pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result
     if !req.dry_run {
         rows::write(tx, &installation)?;
     }
-    Ok(PrepareResponse { installation, breaking_changes, warnings: vec![] })
+    Ok(PrepareResponse { installation, breaking_changes })
 }
 
 fn name_taken(Installation { name, project, .. }: &Installation) -> Error {

@@ -4,23 +4,36 @@ use crate::api::*;
 use guest::limit;
 use sdk::prelude::*;
 use serde_json::Value;
-use service_db::json_schema::{Measure, Validator, unknown_keywords};
+use service_db::json_schema::{Measure, PatternBudget, Validator, unknown_keywords};
 use std::collections::BTreeSet;
 
 const INTERFACE_BYTES_MAX: usize = 256 << 10;
 const NAME_BYTES_MAX: usize = 64;
 const PATTERNS_MAX: usize = 64;
-const WARNINGS_MAX: usize = 50;
+/// The most mistakes that one refusal lists.
+const LISTED_MAX: usize = 10;
 
-/// Returns warnings about the parts of the schemas that have no effect.
-pub fn check(interface: &Interface) -> Result<Vec<String>> {
+/// Like [`check`], but also refuses the parts of the schemas that have no effect. A stored interface may have some.
+pub fn check_new(interface: &Interface) -> Result<()> {
+    check(interface)?;
+    let mut mistakes = vec![];
+    for (name, endpoint) in &interface.endpoints {
+        for (side, schema) in [("request", &endpoint.request), ("response", &endpoint.response)] {
+            unknown_keywords(&format!("endpoints.{name}.{side}"), &Value::Object(schema.0.clone()), &mut mistakes);
+        }
+    }
+    mistakes.truncate(LISTED_MAX);
+    if mistakes.is_empty() { Ok(()) } else { Err(BAD_INTERFACE.because(mistakes.join("; "))) }
+}
+
+pub fn check(interface: &Interface) -> Result<()> {
     if wire::endpoint::encode(interface)?.len() > INTERFACE_BYTES_MAX {
         return Err(bad("interface", &format!("it may have at most {INTERFACE_BYTES_MAX} bytes")));
     }
     if interface.timeout != 0 && !interface.workers {
         return Err(bad("timeout", "it applies only to workers"));
     }
-    let (mut names, mut patterns, mut warnings) = (BTreeSet::new(), BTreeSet::new(), vec![]);
+    let (mut names, mut patterns, mut budget) = (BTreeSet::new(), BTreeSet::new(), PatternBudget::default());
     for (name, endpoint) in &interface.endpoints {
         let place = format!("endpoints.{name}");
         if !is_endpoint(name) || name.len() > NAME_BYTES_MAX {
@@ -43,19 +56,15 @@ pub fn check(interface: &Interface) -> Result<Vec<String>> {
                 return Err(bad(&place, "its type must be \"object\", or be left out"));
             }
             let measure = Measure::of(&schema).map_err(|why| bad(&place, &why))?;
-            if measure.has_format && side == "request" {
-                warnings.push(format!("{place}: format is only an annotation. Use pattern to enforce one"));
-            }
-            patterns.extend(measure.patterns);
+            patterns.extend(measure.patterns.iter().cloned());
             if patterns.len() > PATTERNS_MAX {
                 return Err(bad(&place, &format!("a package has at most {PATTERNS_MAX} different patterns")));
             }
+            measure.patterns.iter().try_for_each(|pattern| budget.add(pattern)).map_err(|why| bad(&place, &why))?;
             Validator::new(&schema).map_err(|why| bad(&place, &why))?;
-            unknown_keywords(&place, &schema, &mut warnings);
         }
     }
-    warnings.truncate(WARNINGS_MAX);
-    Ok(warnings)
+    Ok(())
 }
 
 fn check_error(reason: &str, status: u16) -> Result<(), &'static str> {

@@ -9,6 +9,7 @@ mod interface;
 mod nulls;
 mod queries;
 mod rows;
+mod trimming;
 mod undeclared;
 mod versions;
 mod workers;

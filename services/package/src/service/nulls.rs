@@ -72,7 +72,7 @@ pub fn admits_null(root: &Value, schema: &Value) -> bool {
         && has_choice("oneOf")
 }
 
-fn target<'a>(root: &'a Value, schema: &Value) -> Option<&'a Value> {
+pub fn target<'a>(root: &'a Value, schema: &Value) -> Option<&'a Value> {
     root.pointer(schema["$ref"].as_str()?.strip_prefix('#')?)
 }
 

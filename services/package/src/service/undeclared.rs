@@ -8,17 +8,17 @@ use service_db::json_schema::{Measure, Validator};
 use std::collections::BTreeMap;
 
 /// The keywords that give the schema of the fields without a declaration.
-const OTHER_FIELDS: [&str; 2] = ["additionalProperties", "unevaluatedProperties"];
+pub const OTHER_FIELDS: [&str; 2] = ["additionalProperties", "unevaluatedProperties"];
 
-/// The schema of an endpoint's request. It must have been checked, which rules out cycles of references.
-pub struct RequestSchema {
+/// The schema of an endpoint's request or reply. It must have been checked, which rules out cycles of references.
+pub struct SideSchema {
     pub root: Value,
     /// A validator for each pattern, if any names fields.
     patterns: BTreeMap<String, Validator>,
 }
 
-impl RequestSchema {
-    pub fn new(root: Value) -> Result<RequestSchema, String> {
+impl SideSchema {
+    pub fn new(root: Value) -> Result<SideSchema, String> {
         let mut patterns = BTreeMap::new();
         if root.to_string().contains("\"patternProperties\"") {
             for pattern in Measure::of(&root)?.patterns {
@@ -26,7 +26,7 @@ impl RequestSchema {
                 patterns.insert(pattern, validator);
             }
         }
-        Ok(RequestSchema { root, patterns })
+        Ok(SideSchema { root, patterns })
     }
 
     /// Returns the dotted path of the first field that a closed object does not declare.
@@ -81,7 +81,7 @@ impl RequestSchema {
     }
 
     /// Returns the schemas that are given for a field by its name or by a pattern.
-    fn declarations<'a>(&self, all: &[&'a Value], name: &str) -> Vec<&'a Value> {
+    pub fn declarations<'a>(&self, all: &[&'a Value], name: &str) -> Vec<&'a Value> {
         let matches = |pattern: &str| self.patterns.get(pattern).is_some_and(|it| it.problem(name.into()).is_none());
         let by_name = all.iter().filter_map(|part| part["properties"].get(name));
         let by_pattern = all.iter().filter_map(|part| part["patternProperties"].as_object()).flatten();

@@ -194,3 +194,84 @@ fn a_refusal_keeps_its_wait_and_its_data() {
     }
     assert_eq!(refuse(&Installed::new(), json!({"retryAfterMs": -5})).retry_after_ms, 0);
 }
+
+#[test]
+fn a_reply_loses_its_undeclared_fields_at_every_depth() {
+    let variant = |kind: &str, field: &str| json!({"properties": {"kind": {"const": kind}, field: {}}});
+    let line = json!({"$ref": "#/$defs/line"});
+    let declaration = json!({"response": {
+        "properties": {
+            "line": line,
+            "list": {"items": line},
+            "pair": {"prefixItems": [{}], "unevaluatedItems": line},
+            "map": {"additionalProperties": line},
+            "both": {"allOf": [line, {"properties": {"note": {}}, "required": ["id"]}]},
+            "either": {"anyOf": [line, {"type": "null"}]},
+            "variant": {"oneOf": [variant("public", "price"), variant("private", "cost")]},
+            "gift": {"if": {"required": ["price"]}, "then": line, "else": {"properties": {"cost": {}}}},
+            "tags": {"properties": {}, "patternProperties": {"^x-": line}},
+            "strict": {"properties": {"price": {}}, "additionalProperties": false},
+            "empty": {"additionalProperties": false},
+            "open": {"properties": {"price": {}}, "additionalProperties": true},
+            "any": {"type": "object"},
+            "mail": {"format": "email"},
+        },
+        "$defs": {"line": {"type": "object", "properties": {"price": {}}}},
+    }});
+    let (rooms, whole, part) = (Installed::new(), json!({"price": 1.5, "cost": 2}), json!({"price": 1.5}));
+    let of_kind = |kind: &str| json!({"kind": kind, "price": 1, "cost": 2});
+    for (name, given, expected) in [
+        ("line", &whole, &part),
+        ("list", &json!([whole, whole]), &json!([part, part])),
+        ("pair", &json!([whole, whole]), &json!([whole, part])),
+        ("map", &json!({"a": whole}), &json!({"a": part})),
+        ("both", &json!({"id": 1, "note": 1, "cost": 2}), &json!({"id": 1, "note": 1})),
+        ("either", &whole, &part),
+        ("variant", &of_kind("public"), &json!({"kind": "public", "price": 1})),
+        ("variant", &of_kind("private"), &json!({"kind": "private", "cost": 2})),
+        ("gift", &whole, &part),
+        ("tags", &json!({"x-a": whole, "cost": 2}), &json!({"x-a": part})),
+        ("strict", &whole, &part),
+        ("empty", &whole, &json!({})),
+        ("open", &whole, &whole),
+        ("any", &whole, &whole),
+        ("mail", &json!("nobody"), &json!("nobody")),
+    ] {
+        let request = json!({ name: given, "salary": 91_234 }).to_string();
+        let call = book(declaration.clone(), &request).endpoint("Echo".into()).context(Context::default());
+        assert_eq!(rooms.package.call(call).unwrap().json, json!({ name: expected }).to_string());
+    }
+}
+
+#[test]
+fn a_request_must_have_its_formats() {
+    let declaration = json!({"request": {"properties": {"at": {"format": "date-time"}, "to": {"format": "email"}}}});
+    let rooms = Installed::new();
+    let error = rooms.package.call(book(declaration.clone(), r#"{"at":"next tuesday","to":"nobody"}"#)).unwrap_err();
+    let fields = Vec::from_iter(error.failed_at.unwrap().fields.into_iter().map(|it| it.field + " " + &it.keyword));
+    assert_eq!((error.code, fields.join(", "), rooms.payments().0), (400, "at format, to format".into(), 0));
+    rooms.package.call(book(declaration, r#"{"at":"2027-01-31T12:00:00Z","to":"ann@example.com"}"#)).unwrap();
+}
+
+#[test]
+fn an_outage_is_not_kept_and_clients_are_asked_to_retry_only_if_that_repeats_nothing() {
+    use wire::{Outcome, Source};
+    let options = json!({"temporaryStatus": 503, "source": "cluster", "retryAfterMs": 700});
+    let request = json!({"refuse": true, "options": options}).to_string();
+    let ann = || Some(EndUser::default().id("ann".into()));
+    for (call, outcome, source, ids) in [
+        (book(json!({}), &request), Outcome::Unknown, Source::Cluster, Some(1)),
+        (book(json!({}), &request).user(ann()), Outcome::Unknown, Source::Cluster, Some(1)),
+        (book(json!({}), &request).context(Context::default()), Outcome::Unknown, Source::Service, None),
+        (book(json!({"reads": true}), &request), Outcome::NotRun, Source::Cluster, None),
+    ] {
+        let rooms = Installed::new();
+        for _ in 0..2 {
+            let error = rooms.package.call(call.clone()).unwrap_err();
+            assert_eq!((error.code, error.retry_after_ms, error.outcome, error.source), (503, 700, outcome, source));
+            assert_eq!(error.detail == "it is taken", call.user.is_none(), "{error:?}");
+        }
+        let (sent, under) = rooms.payments();
+        assert!(sent >= 2 && ids.is_none_or(|ids| ids == under), "{sent} payments under {under} ids");
+    }
+}

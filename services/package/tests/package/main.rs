@@ -60,6 +60,8 @@ fn a_bad_installation_is_refused_with_its_cause_and_stores_nothing() {
         (book(json!({"request": {"$ref": "#"}})), "bad_interface", "recursive"),
         (book(json!({"request": {"$ref": "other.json"}})), "bad_interface", "into this schema"),
         (book(json!({"response": {"properties": {"a": {"type": "text"}}}})), "bad_interface", "properties.a"),
+        (book(json!({"response": {"propertes": {}}})), "bad_interface", "Did you mean properties?"),
+        (book(json!({"request": {"properties": {"a": {"format": "phone"}}}})), "bad_interface", "phone is not known"),
     ];
     cases.extend(["rooms", "My-rooms", "rooms-", "1-a", "a-b.db"].map(|name| (named(name), "bad_name", name)));
     let malformed = ["db", "db:read", "*:Read", "a-b.db:Read", "fetch:", "fetch:*", "fetch:a:1", "public:commons-main"];
@@ -73,11 +75,6 @@ fn a_bad_installation_is_refused_with_its_cause_and_stores_nothing() {
         let error = sandbox.call(request).unwrap_err();
         assert!(error.reason == reason && error.detail.contains(cause), "{cause}: {error:?}");
     }
-    let misspelt = sandbox.call(book(json!({"request": {"requird": ["a"]}})).dry_run(true)).unwrap();
-    assert!(misspelt.warnings.concat().contains("Did you mean required?"), "{misspelt:?}");
-    let dated = book(json!({"request": {"properties": {"at": {"format": "date-time"}}}}));
-    let warnings = sandbox.call(dated.dry_run(true)).unwrap().warnings;
-    assert!(warnings.concat().contains("request: format is only an annotation"), "{warnings:?}");
     assert_eq!(sandbox.row_count(), 0);
 }
 

@@ -15,5 +15,7 @@ export const ListSlots: Handlers["ListSlots"] = async ({ cursor }) => {
 };
 
 export const ForgetUser: Handlers["ForgetUser"] = () => {};
+// An endpoint without `response` may return any object.
+void ((() => ({ jobs: [] })) satisfies Handlers["ForgetUser"]);
 
 export const URLEcho: Handlers["URLEcho"] = (got) => ({ got });

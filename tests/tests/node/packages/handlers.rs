@@ -42,7 +42,7 @@ async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
 }
 
 async fn install(http: &Http, name: &str) -> Result<()> {
-    let times = json!({"properties": {"times": {"type": "integer", "default": 1}}});
+    let times = json!({"properties": {"times": {"type": "integer", "default": 1}, "user": {}}});
     let request = json!({"properties": {"times": times["properties"]["times"], "refuse": {}, "reply": {}}});
     let interface = json!({"endpoints": {
         "Pay": {"request": {"properties": {"refuse": {}}}, "errors": {"declined": 402}},

@@ -42,17 +42,17 @@ async fn the_request_log_hides_the_push_and_names_users_and_files() -> Result<()
 async fn a_push_warns_only_of_what_it_changes() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "desk").await?;
-    let table = |name| format!("[databases.desk.tables.{name}]\nschema.properties.title.format = 'email'\n");
+    let table = |name| format!("[databases.desk.tables.{name}]\nrules.delete = 'a.b == 1 and a.c == 1'\n");
     let file = format!("functions.mail.file = 'mail.js'\nfunctions.show.file = 'show.js'\n{}", table("tickets"));
     project.write("mail.js", "export default (t) => commons.email.send({ to: `${t.to}`, subject: t.title });")?;
     project.write("show.js", "export default () => commons.db.create({ record: { subject: 'a' } });")?;
     project.write("commons.toml", format!("{file}renamed.subject = 'title'"))?;
-    assert_has(&project.run("push")?.err, &["tickets.schema: format"]);
+    assert_has(&project.run("push")?.err, &["tickets.rules.delete: several"]);
 
     project.write("commons.toml", file + &table("notes"))?;
     let warnings = project.run("push")?.err;
-    assert_has(&warnings, &["notes.schema: format", "functions.show may still use `subject`"]);
-    assert!(!warnings.contains("tickets.schema") && !warnings.contains("functions.mail"), "{warnings}");
-    assert_has(&project.run("push --dry-run")?.err, &["tickets.schema: format"]);
+    assert_has(&warnings, &["notes.rules.delete: several", "functions.show may still use `subject`"]);
+    assert!(!warnings.contains("tickets.rules.delete: several") && !warnings.contains("functions.mail"), "{warnings}");
+    assert_has(&project.run("push --dry-run")?.err, &["tickets.rules.delete: several"]);
     Ok(())
 }

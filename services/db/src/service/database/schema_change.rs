@@ -86,7 +86,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
             {
                 let advice = "Correct the records, and send the schema again";
                 warnings
-                    .push(format!("tables.{}.indexes: a unique index is not enforced: {why}. {advice}", table.name));
+                    .push(format!("tables.{}.indexes: a unique index cannot be built: {why}. {advice}", table.name));
             }
         }
         let before = old.and_then(|old| old.tables.get(&table.name));

@@ -189,11 +189,13 @@ fn is(field: &str, test: Test) -> Query {
 }
 
 fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    let start = *input;
     let name = field::parse(input)?;
     if name.eq_ignore_ascii_case("exists") && sign(input, '(')? {
         let exists = is(&field::parse(input)?, Test::Exists);
         return if sign(input, ')')? { Ok(exists) } else { stop("expected ')'") };
     }
+    field::refuse_call(start, &name, input)?;
     tested(&name, input, params)
 }
 

@@ -51,7 +51,11 @@ pub fn parse(input: &mut &str, params: &Params, inner: ParseComparison<Compariso
     let left = computed(input, params, inner)?.or_else(|| field::parse(input).ok().map(Term::Field));
     let terms = match (left, syntax::operator(input)?) {
         (Some(left), Some(operator)) => {
+            let right_start = *input;
             let right = computed(input, params, inner)?.or_else(|| bare_field(input));
+            if let Some(Term::Field(name)) = &right {
+                field::refuse_call(right_start, name, input)?;
+            }
             let right = match (&left, right) {
                 (Term::Field(_), right) | (_, right @ Some(_)) => right,
                 (_, None) => Some(Term::Value(syntax::value(input, params, query::string)?)),

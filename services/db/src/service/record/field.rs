@@ -114,6 +114,20 @@ pub fn parse_path(input: &mut &str) -> Parsed<String> {
     path(input, continues_name)
 }
 
+/// Fails if `name`, which was parsed from `start`, is called as a function. `input` is what follows the name.
+pub fn refuse_call<'a>(start: &'a str, name: &str, input: &mut &'a str) -> Parsed<()> {
+    if !input.trim_start().starts_with('(') || !is_plain_name(name) {
+        return Ok(());
+    }
+    *input = start.trim_start();
+    let mut known = Vec::from_iter(Function::ALL.map(Function::name).into_iter().chain(["any", "count", "exists"]));
+    if known.iter().any(|known| known.eq_ignore_ascii_case(name)) {
+        return stop(format!("{name}() cannot be used here"));
+    }
+    known.sort_unstable();
+    stop(format!("there is no function {name:.64}(). The functions are {}", known.join(", ")))
+}
+
 fn field(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
     multispace0.parse_next(input)?;
     for function in Function::ALL {
@@ -121,7 +135,9 @@ fn field(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
         if word(&mut rest, function.name())? && sign(&mut rest, '(')? {
             *input = rest;
             multispace0.parse_next(input)?;
+            let start = *input;
             let path = path(input, continues_name)?;
+            refuse_call(start, &path, input)?;
             return if sign(input, ')')? { Ok(function.of(&path)) } else { stop("expected ')'") };
         }
     }

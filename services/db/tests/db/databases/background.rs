@@ -35,7 +35,7 @@ fn a_new_schema_reports_its_progress_and_the_records_that_do_not_fit() {
         request["cursor"] = page.cursor.into();
     }
     assert_eq!(ids, ["7", "28"]);
-    assert!(change(&table).warnings.iter().any(|warning| warning.contains("unique index is not enforced")));
+    assert!(change(&table).warnings.iter().any(|warning| warning.contains("unique index cannot be built")));
     settle(&s);
     assert_eq!(describe(&s).states[0].misfit_count, 2);
     table["indexes"] = json!([]);

@@ -316,6 +316,16 @@ fn a_rule_whose_value_lacks_its_quotes_or_dollar_sign_is_refused() {
 }
 
 #[test]
+fn an_unknown_function_is_named_on_either_side_of_a_query_or_a_rule() {
+    let s = with_tables(json!({"t": {}}));
+    for text in ["distance(lat, lng, 52.5, 13.4) < 5000", "a < distance(b)"] {
+        let why = "there is no function distance()";
+        refused(s.ask::<CountRequest>(json!({"table": "app/t", "query": text})), BAD_QUERY, why);
+        refused(set_schema(&s, json!({"tables": {"t": {"rules": {"read": text}}}})), BAD_SCHEMA, why);
+    }
+}
+
+#[test]
 fn a_misspelt_referring_table_is_refused_without_a_json_schema() {
     let s = with_tables(json!({"posts": {}, "comments": {"references": {"post": "posts"}}}));
     let count = |query: &str| s.ask::<CountRequest>(json!({"table": "app/posts", "query": query}));

@@ -322,14 +322,12 @@ fn setting_rules_returns_only_the_warnings_about_the_rules_of_that_table() {
     let read = "title == 'a' and $user.email in $invited and members.id == $user and members.role == 'owner'";
     let properties = json!({"title": {"type": "string", "format": "uri"}, "members": {}});
     let table = json!({"schema": {"properties": properties}, "rules": {"read": read}});
-    let lookups = json!({"invited": "invites.email where sender == $user"});
+    let lookups = json!({"invited": "invites.lower(email) where sender == $user"});
     let s = Sandbox::new(service());
     let schema = json!({"lookups": lookups, "tables": {"a": table, "ab": table, "invites": {}}});
     let mut expected = set_schema(&s, schema).unwrap().warnings;
     expected.retain(|warning| warning.starts_with("tables.a.rules"));
-    for part in ["several comparisons", "lower case"] {
-        assert!(expected.concat().contains(part), "{part}: {expected:?}");
-    }
+    assert!(expected.concat().contains("several comparisons"), "{expected:?}");
     let warnings = |read| s.ask::<SetRulesRequest>(json!({"table": "app/a", "read": read})).unwrap().warnings;
     assert!(warnings("true").is_empty());
     assert_eq!(warnings(read), expected);

@@ -2,7 +2,7 @@
 
 use crate::api::*;
 use crate::service::contract::Compiled;
-use crate::service::nulls;
+use crate::service::{nulls, trimming};
 use guest::http::HttpResponse;
 use guest::reasons::FAILED;
 use sdk::prelude::*;
@@ -18,7 +18,7 @@ pub fn check(declared: &Compiled, answer: ReplyRequest) -> Result<Result<HttpRes
     let ReplyRequest { response, error, crash, .. } = answer;
     match (error, crash.is_empty()) {
         // Typed languages write null for an optional field that has no value.
-        (None, true) => match nulls::without_refused(&declared.response_schema, &response.0) {
+        (None, true) => match nulls::without_refused(&declared.response_schema.root, &response.0) {
             Some(without_nulls) => checked(declared, response.0).or_else(|_| checked(declared, without_nulls)).map(Ok),
             None => checked(declared, response.0).map(Ok),
         },
@@ -34,8 +34,10 @@ pub fn check(declared: &Compiled, answer: ReplyRequest) -> Result<Result<HttpRes
 }
 
 fn checked(declared: &Compiled, reply: Map<String, Value>) -> Result<HttpResponse> {
-    let text = serde_json::to_string(&reply).expect("a map with text keys can be printed");
-    declared.check_reply(Value::Object(reply))?;
+    let mut reply = Value::Object(reply);
+    trimming::remove_undeclared(&declared.response_schema, &mut reply);
+    let text = reply.to_string();
+    declared.check_reply(reply)?;
     Ok(HttpResponse::default().status(200).body(Bytes(wire::exact::print(text).into_bytes())))
 }
 

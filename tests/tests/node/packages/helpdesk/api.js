@@ -10,6 +10,17 @@ export const Show = ({ id }, { asUser }) => asUser.db.get({ table, id });
 export const Vote = (_, { asUser }) => asUser.db.create({ table: "desk/votes", record: { n: 1 } });
 export const Votes = (_, { asUser }) => asUser.db.watchPage({ table: "desk/votes" });
 
+export async function AddTask({ record, asAccount }, { asUser }) {
+  const { id } = await (asAccount ? commons : asUser).db.create({ table: "desk/tasks", record });
+  return commons.db.get({ table: "desk/tasks", id });
+}
+
+export async function Knock(_, { asUser }) {
+  const knocks = await add("knocks");
+  await asUser.db.create({ table: "desk/knocks", record: { knocks } });
+  return { knocks };
+}
+
 export class Room {
   static open = ["who"];
   who() {
@@ -46,7 +57,7 @@ export async function* Count({ to, key = "count", end, bytes = 0 }) {
   await add(`${key} began`);
   let n = 0;
   try {
-    while (n < to) yield { n: ++n, padding: "x".repeat(bytes) };
+    while (n < to) yield { n: ++n, padding: "x".repeat(bytes), undeclared: "a secret" };
     if (end === "refuse") throw new Refusal("enough", "that is all", { data: { n } });
     if (end === "throw") throw new Error("a secret");
     if (end === "misfit") yield { n: "a secret" };

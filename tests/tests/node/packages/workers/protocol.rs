@@ -123,6 +123,9 @@ async fn answers_are_held_to_the_declaration_and_only_final_ones_are_stored() ->
     }
     assert_eq!(error_of(pay(&host.http, "key")).await?, "409 closed ran service");
     assert_eq!(start(&host.http, "Pay", json!({}), &[("Idempotency-Key", "key")]).await?.code, 422);
+    let call = quote(&host.http, "pen");
+    reply(&serving, &worker.next().await?, json!({"response": {"cents": 5, "margin": 4}})).await?;
+    assert_eq!(call.await?.done()?, json!({"cents": 5}));
     for ticket in ["", "nonsense", "shop-prices.1.2", "shop-prices.1.2.3.4"] {
         assert_eq!(reply(&serving, &json!({ "ticket": ticket }), json!({})).await?["reason"], "bad_ticket");
     }

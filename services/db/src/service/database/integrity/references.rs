@@ -47,8 +47,14 @@ pub fn exists(rows: &impl Read, reference: &Reference, id: &str) -> Result<bool>
     Ok(id.len() <= ID_BYTES_MAX && part::has(&rows.read_section(&reference.table), id)?)
 }
 
-pub fn describe_missing(field: &str, reference: &Reference) -> String {
+fn describe_missing(field: &str, reference: &Reference) -> String {
     format!("{field}: table {} has no record with this id", reference.table)
+}
+
+pub fn missing_error(field: &str, reference: &Reference) -> Error {
+    let problem = "no record has this id".into();
+    let bad = wire::BadField { field: field.into(), keyword: "references".into(), problem };
+    MISSING_REFERENCE.because(describe_missing(field, reference)).with_failed_at(|at| at.fields = vec![bad])
 }
 
 /// A `restrict` reference from a field of `child` to a record that is deleted.

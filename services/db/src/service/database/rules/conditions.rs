@@ -124,6 +124,7 @@ fn resolve_deletion(
 pub fn check_deletion(tx: &Tx, schema: &Schema, table: &str, req: &mut DeleteWhereRequest) -> Result<Vec<String>> {
     let (query, findings) = resolve_deletion(schema, table, &req.query, &req.params, tx.now())?;
     let warnings = warnings(&findings)?;
+    findings.likely_typo.clone().map_or(Ok(()), Err)?;
     parameters::check(&req.query, &req.params.0)?;
     if !findings.followed.iter().any(|followed| is_changed_by_deletion(schema, table, followed)) {
         return Ok(warnings);

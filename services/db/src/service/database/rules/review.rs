@@ -54,8 +54,7 @@ pub fn of_rules(schema: &Schema, table: &TableSchema) -> Result<Vec<String>> {
     let rules = format!("tables.{}.rules.", table.name);
     let mut reviewed = conditions(schema)?;
     reviewed.retain(|one| one.place.starts_with(&rules));
-    let remarks = reviewed.iter().flat_map(|one| &one.remarks);
-    Ok(remarks.chain(&table.rule_warnings).cloned().collect())
+    Ok(reviewed.into_iter().flat_map(|one| one.remarks).collect())
 }
 
 /// Fails if a lookup, or a rule of another table, follows a reference to the records of `table`.

@@ -2,10 +2,12 @@
 
 pub mod catalog;
 pub mod declared;
+pub mod formats;
 pub mod names;
 pub mod nested_names;
 pub mod parser;
 pub mod partial_index;
+pub mod patterns;
 pub mod rates;
 pub mod resolver;
 pub mod shape;
@@ -24,6 +26,7 @@ use crate::service::query::lookup::Lookup;
 use crate::service::record::{field, keys};
 use crate::service::vector::Declaration;
 use declared::Declared;
+use patterns::PatternBudget;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::field_types::{FieldType, Kind, Openness, TableTypes};
@@ -31,9 +34,11 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::bad;
 use triggers::Triggers;
-use validator::{Defaults, Validator};
+use validator::{Defaults, Measure, Validator};
 use wire::BadField;
 use wire::error::reasons::STORAGE;
+
+type Data = Map<String, Value>;
 
 /// A schema as it was given. It is stored as JSON, so every later release must accept what this one does.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -70,8 +75,6 @@ pub struct TableSchema {
     /// The validator for `json_schema`. It is compiled on first use, because reads do not need it.
     pub(super) validator: OnceCell<Result<Validator, String>>,
     pub rules: Rules,
-    /// Those of the schema's warnings that are about `rules`.
-    pub rule_warnings: Vec<String>,
     pub fields: BTreeMap<String, Setter>,
     pub references: BTreeMap<String, Reference>,
     /// The name of each index and whether it is unique. The indexes that the definition lists come first, in that
@@ -121,8 +124,14 @@ impl Schema {
 
     /// Compiles every JSON Schema, to find those that are invalid.
     pub fn compile(&self) -> Result<()> {
+        let mut budget = PatternBudget::default();
         for table in self.tables.values() {
-            table.validator().transpose().map_err(|why| bad(&format!("tables.{}.schema", table.name), why))?;
+            let Some(json_schema) = &table.json_schema else { continue };
+            let place = format!("tables.{}.schema", table.name);
+            for pattern in Measure::of(json_schema).map_err(|why| bad(&place, why))?.patterns {
+                budget.add(&pattern).map_err(|why| bad(&place, why))?;
+            }
+            table.validator().transpose().map_err(|why| bad(&place, why))?;
         }
         Ok(())
     }
@@ -276,8 +285,37 @@ impl TableSchema {
 
     /// Like [`TableSchema::problem`], but returns all problems.
     pub fn bad_fields(&self, id: &str, data: &Map<String, Value>) -> Result<Vec<BadField>> {
-        let others = self.for_validation(id, data)?.map(|(validator, value)| validator.bad_fields(value));
-        Ok(self.bad_values(id, data).into_iter().chain(others.unwrap_or_default()).collect())
+        self.bad_fields_since(&Value::Null, id, data)
+    }
+
+    /// Returns the first problem and all problems of a write that replaces `held`. A string that stays in its
+    /// field need not have its format, because it may be older than that declaration.
+    pub fn problems_of_write(
+        &self,
+        id: &str,
+        held: Option<Data>,
+        data: &Data,
+    ) -> Result<Option<(String, Vec<BadField>)>> {
+        let has_format = matches!(self.validator(), Some(Ok(validator)) if validator.has_format);
+        let Some(mut held) = held.filter(|_| has_format) else {
+            return Ok(self.problem(id, data)?.zip(Some(self.bad_fields(id, data)?)));
+        };
+        held.insert("id".into(), id.into());
+        let bad = self.bad_fields_since(&Value::Object(held), id, data)?;
+        let describe = |BadField { field, problem, .. }: &BadField| {
+            format!("{}: {problem}", if field.is_empty() { "record" } else { field })
+        };
+        Ok(bad.first().map(describe).map(|first| (first, bad)))
+    }
+
+    fn bad_fields_since(&self, held: &Value, id: &str, data: &Data) -> Result<Vec<BadField>> {
+        let own = self.bad_values(id, data);
+        let others = self.for_validation(id, data)?.map(|(validator, value)| validator.bad_fields_since(held, value));
+        let mut others = others.unwrap_or_default();
+        // The validator finds a wrong time too.
+        let is_time = |field: &str| own.iter().any(|it| it.keyword == "format" && it.field == field);
+        others.retain(|it| !(["format", "anyOf", "oneOf"].contains(&it.keyword.as_str()) && is_time(&it.field)));
+        Ok([own, others].concat())
     }
 
     /// Returns the problems that the JSON Schema does not find.

@@ -2,7 +2,7 @@
 
 use super::declared::Declared;
 use super::rates::{self, WrittenLimits};
-use super::shape::{self, Shape};
+use super::shape::Shape;
 use super::syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::triggers::{self, Triggers};
 use super::validator::{Defaults, Measure};
@@ -84,7 +84,8 @@ impl Schema {
                 .insert(name.clone(), Declared { retired, ..Declared::parse(&format!("tables.{name}"), definition)? });
         }
         let types = field_types::compile(&source.tables);
-        let mut parser = Parser { source: &source, types, declared, warnings: vec![], patterns: BTreeSet::new() };
+        let (warnings, problems, patterns) = Default::default();
+        let mut parser = Parser { source: &source, types, declared, warnings, problems, patterns };
         let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
         for (name, text) in &source.lookups {
             lookups.insert(name.clone(), parser.lookup(name, text)?);
@@ -104,6 +105,8 @@ struct Parser<'a> {
     types: BTreeMap<String, TableTypes>,
     declared: BTreeMap<String, Declared>,
     warnings: Vec<String>,
+    /// The mistakes in the rules of the current table.
+    problems: Vec<String>,
     patterns: BTreeSet<String>,
 }
 
@@ -148,7 +151,7 @@ impl Parser<'_> {
             let lookup = written.as_str().and_then(|written| Lookup::parse(written).ok());
             let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());
             if keeps_case && rule::looks_up_address(text, &names, name) {
-                self.warnings.push(format!(
+                self.problems.push(format!(
                     "{place}: $user.email is in lower case, so values of ${name} with capitals never match. Put the \
                      lookup's field in lower(), as in invites.lower(email)"
                 ));
@@ -193,17 +196,16 @@ impl Parser<'_> {
             table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
         }
         imply_backfills(&mut table);
-        let earlier_warnings = self.warnings.len();
         table.rules = Rules::default()
             .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
             .create(self.rule(&format!("{place}.rules.create"), &rules.create)?)
             .update(self.rule(&format!("{place}.rules.update"), &rules.update)?)
             .delete(self.rule(&format!("{place}.rules.delete"), &rules.delete)?);
-        table.rule_warnings = self.warnings[earlier_warnings..].to_vec();
         for (field, text) in table.declared.by_current_name(&format!("{place}.fields"), fields)? {
             let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
             table.fields.insert(field, setter);
         }
+        table.problems.append(&mut self.problems);
         for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
             let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
             table.references.insert(field, reference);
@@ -227,12 +229,6 @@ impl Parser<'_> {
     fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
         let Some(schema) = schema else { return Ok(()) };
         let measure = Measure::of(schema).map_err(|why| bad(place, why))?;
-        if measure.has_format && shape::has_unenforced_format(schema) {
-            self.warnings.push(format!(
-                "{place}: format is only an annotation, except for the date or date-time of a field. Use pattern to \
-                 enforce one"
-            ));
-        }
         self.patterns.extend(measure.patterns);
         if self.patterns.len() > PATTERNS_MAX {
             return Err(bad(place, format!("a database has at most {PATTERNS_MAX} different patterns")));

@@ -48,6 +48,8 @@ pub struct Findings {
     pub remarks: Vec<String>,
     /// A mistake that makes records match because they lack a field that they cannot have.
     pub matches_by_absence: Option<Error>,
+    /// The same for a field that an open table may have, but whose name resembles a declared one.
+    pub likely_typo: Option<Error>,
     pub followed: Vec<Followed>,
     /// In a new schema, the table and the name of each top-level field that is tested.
     pub tested: Vec<(String, String)>,
@@ -396,6 +398,9 @@ impl<'a> Resolver<'a> {
             let why = format!("{problem}{advice}");
             if named.types == 0 && (matches_if_absent || scope.counts_absence) {
                 self.findings.matches_by_absence = Some(self.error(&why));
+            } else if matches_if_absent || scope.counts_absence {
+                let why = format!("{problem}, so every record may match. Correct the name, or declare it{advice}");
+                self.findings.likely_typo = Some(self.error(&why));
             }
             if named.types != 0 && names::is_opened(table) { self.remark(&why) } else { self.report(&why) }
         } else if matches_if_absent && !named.is_declared && table.types.openness == Openness::Unstated {

@@ -3,6 +3,7 @@
 //! The answers err on the side of allowing too much, so that no valid path is reported. The schema must have been
 //! measured, which bounds the recursion through `$ref`.
 
+use super::formats;
 use serde_json::Value;
 use wire::exact;
 
@@ -190,21 +191,19 @@ pub fn visit_keywords(place: &str, schema: &Value, visit: &mut dyn FnMut(&str, &
     }
 }
 
-/// Whether `schema` has a `format` that does not become the type of a field.
-pub fn has_unenforced_format(schema: &Value) -> bool {
-    let untyped = ["patternProperties", "prefixItems", "propertyNames", "contains", "unevaluatedItems", "not", "if"];
-    let mut found = false;
-    visit_keywords("", schema, &mut |place, keyword, value| {
-        let is_time = matches!(value.as_str(), Some("date" | "date-time"));
-        found |= keyword == "format" && (!is_time || place.split('.').any(|part| untyped.contains(&part)));
-    });
-    found
-}
-
-/// Adds a message for each keyword in `schema` that the validator ignores.
+/// Adds a message for each keyword and each format in `schema` that the validator ignores.
 pub fn unknown_keywords(place: &str, schema: &Value, found: &mut Vec<String>) {
     let known = || [WITH_SCHEMAS, WITH_NAMES, OTHERS].into_iter().flat_map(|keywords| keywords.split(' '));
-    visit_keywords(place, schema, &mut |place, keyword, _| {
+    visit_keywords(place, schema, &mut |place, keyword, value| {
+        if let ("format", Some(format)) = (keyword, value.as_str())
+            && !formats::known().any(|known| known == format)
+        {
+            let advice = match nearest(format, formats::known(), 1 + format.len() / 4) {
+                Some(meant) => format!("Did you mean {meant}?"),
+                None => "Use pattern to enforce it, or x-format to describe it".into(),
+            };
+            found.push(format!("{place}: the format {format:.64} is not known, and has no effect. {advice}"));
+        }
         if keyword.starts_with("x-") || known().any(|known| known == keyword) {
             return;
         }

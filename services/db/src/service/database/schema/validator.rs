@@ -3,15 +3,15 @@
 //! Validation runs on the shard, so its cost must be bounded. A schema is therefore measured, with its references
 //! expanded, before the library sees it. Its patterns run in linear time, and it cannot load other documents.
 
+use super::{formats, patterns};
+use jsonschema::ValidationError;
 use jsonschema::error::ValidationErrorKind;
-use jsonschema::{Draft, PatternOptions, ValidationError};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use wire::{BadField, exact};
 
 const SUBSCHEMAS_MAX: usize = 2000;
 const DEPTH_MAX: usize = 40;
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 const PROBLEM_BYTES_MAX: usize = 400;
 const BAD_FIELDS_MAX: usize = 100;
 /// The library collects all errors at once, and each value of a record can break each part of a schema. If there are
@@ -23,6 +23,14 @@ pub struct Validator {
     compiled: jsonschema::Validator,
     /// The number of JSON values in the schema, with its references expanded.
     values: usize,
+    pub has_format: bool,
+}
+
+/// Whether a validator enforces the keyword `format`.
+#[derive(Clone, Copy, PartialEq)]
+enum Formats {
+    Enforced,
+    Ignored,
 }
 
 /// What a schema contains, with its references expanded.
@@ -31,7 +39,7 @@ pub struct Measure {
     subschemas: usize,
     values: usize,
     pub patterns: BTreeSet<String>,
-    pub has_format: bool,
+    has_format: bool,
 }
 
 impl Measure {
@@ -85,12 +93,23 @@ impl Measure {
 impl Validator {
     /// Compiles a schema that [`Measure::of`] has accepted.
     pub fn new(schema: &Value) -> Result<Validator, String> {
-        let patterns = PatternOptions::regex().size_limit(PATTERN_BYTES_MAX).dfa_size_limit(PATTERN_BYTES_MAX);
-        let options = jsonschema::options().with_draft(Draft::Draft202012).offline().with_pattern_options(patterns);
-        let (values, mut schema) = (Measure::of(schema)?.values, schema.clone());
+        Validator::compile(schema, Formats::Enforced)
+    }
+
+    /// Like [`Validator::new`], for values that may have been stored before their format was declared.
+    pub fn without_formats(schema: &Value) -> Result<Validator, String> {
+        Validator::compile(schema, Formats::Ignored)
+    }
+
+    fn compile(schema: &Value, formats: Formats) -> Result<Validator, String> {
+        let Measure { values, has_format, .. } = Measure::of(schema)?;
+        let mut schema = schema.clone();
         exact::round(&mut schema);
+        rewrite(&mut schema, formats);
+        let options = patterns::options(patterns::BYTES_MAX);
+        let options = if formats == Formats::Enforced { formats::enforce(options) } else { options };
         let compiled = options.build(&schema).map_err(|error| shortened(format!("{}: {error}", path(&error))))?;
-        Ok(Validator { compiled, values })
+        Ok(Validator { compiled, values, has_format })
     }
 
     /// Returns the first problem of `value`, after the name of its field. The text never quotes the value, because an
@@ -98,24 +117,93 @@ impl Validator {
     pub fn problem(&self, mut value: Value) -> Option<String> {
         exact::round(&mut value);
         let error = self.compiled.validate(&value).err()?;
-        Some(shortened(format!("{}: {}", path(&error), error.masked())))
+        Some(shortened(format!("{}: {}", path(&error), describe(&error))))
     }
 
     /// Returns every problem of `value`, likewise without quoting it.
-    pub fn bad_fields(&self, mut value: Value) -> Vec<BadField> {
+    pub fn bad_fields(&self, value: Value) -> Vec<BadField> {
+        self.bad_fields_since(&Value::Null, value)
+    }
+
+    /// Like [`Validator::bad_fields`], but a string that `held` has in the same field need not have its format.
+    pub fn bad_fields_since(&self, held: &Value, mut value: Value) -> Vec<BadField> {
         exact::round(&mut value);
+        let is_new = |error: &ValidationError| !is_format_of_held(error, held);
         let errors: Vec<_> = match count_values(&value).saturating_mul(self.values) <= PAIRS_MAX {
-            true => self.compiled.iter_errors(&value).take(BAD_FIELDS_MAX).collect(),
+            true => self.compiled.iter_errors(&value).filter(is_new).take(BAD_FIELDS_MAX).collect(),
             false => self.compiled.validate(&value).err().into_iter().collect(),
         };
         let mut found = vec![];
         for error in &errors {
-            let (keyword, problem) = (error.kind().keyword(), shortened(error.masked().to_string()));
+            let (keyword, problem) = (error.kind().keyword(), shortened(describe(error)));
             let bad = |field| BadField { field: shortened(field), keyword: keyword.into(), problem: problem.clone() };
             found.extend(paths(error).into_iter().take(BAD_FIELDS_MAX - found.len()).map(bad));
         }
         found
     }
+}
+
+/// Restates what the library would not check, or would check at a needless cost.
+fn rewrite(schema: &mut Value, formats: Formats) {
+    schema.as_array_mut().into_iter().flatten().for_each(|inner| rewrite(inner, formats));
+    let Value::Object(keywords) = schema else { return };
+    for (keyword, value) in keywords.iter_mut() {
+        match (keyword.as_str(), value) {
+            ("const" | "enum" | "default" | "examples", _) => {}
+            ("properties" | "patternProperties" | "dependentSchemas" | "$defs", Value::Object(named)) => {
+                named.values_mut().for_each(|inner| rewrite(inner, formats));
+            }
+            (_, inner) => rewrite(inner, formats),
+        }
+    }
+    let format = keywords.get("format").and_then(Value::as_str).filter(|_| formats == Formats::Enforced);
+    let mut added = Vec::from_iter(format.and_then(formats::bounds));
+    // When it lists all errors, the library would run the pattern on a value that is too long.
+    if let Some(length) = keywords.get("maxLength").and_then(Value::as_u64)
+        && keywords.get("pattern").is_some_and(Value::is_string)
+    {
+        added.push(json!({"if": {"maxLength": length}, "then": {"pattern": keywords.shift_remove("pattern")}}));
+    }
+    if !added.is_empty()
+        && let Value::Array(all) = keywords.entry("allOf").or_insert(json!([]))
+    {
+        all.append(&mut added);
+    }
+}
+
+/// Whether an error only says that strings lack their format, and `held` has them already.
+fn is_format_of_held(error: &ValidationError, held: &Value) -> bool {
+    let are_all =
+        |errors: &Vec<ValidationError>| !errors.is_empty() && errors.iter().all(|it| is_format_of_held(it, held));
+    match error.kind() {
+        ValidationErrorKind::Format { .. } => holds(held, &names(error), error.instance()),
+        ValidationErrorKind::AnyOf { context } | ValidationErrorKind::OneOfNotValid { context } => {
+            context.iter().any(are_all)
+        }
+        _ => false,
+    }
+}
+
+/// Whether `held` has a value at a path. The position in a list does not matter.
+fn holds(held: &Value, path: &[String], value: &Value) -> bool {
+    match (held, path) {
+        (_, []) => held == value,
+        (Value::Array(items), [_, rest @ ..]) => items.iter().any(|item| holds(item, rest, value)),
+        (_, [name, rest @ ..]) => held.get(name).is_some_and(|inner| holds(inner, rest, value)),
+    }
+}
+
+fn describe(error: &ValidationError) -> String {
+    match error.kind() {
+        ValidationErrorKind::Format { format } => format!("must have the format {format}"),
+        _ => error.masked().to_string(),
+    }
+}
+
+/// Returns the names and positions that lead to the value of an error.
+fn names(error: &ValidationError) -> Vec<String> {
+    let escaped = error.instance_path().as_str().split('/').skip(1);
+    escaped.map(|name| name.replace("~1", "/").replace("~0", "~")).collect()
 }
 
 fn count_values(value: &Value) -> usize {
@@ -128,8 +216,7 @@ fn count_values(value: &Value) -> usize {
 
 /// Returns the dotted paths of the fields that an error is about. The empty path stands for the whole record.
 fn paths(error: &ValidationError) -> Vec<String> {
-    let names = error.instance_path().as_str().split('/').skip(1);
-    let outer = names.map(|name| name.replace("~1", "/").replace("~0", "~")).collect::<Vec<_>>().join(".");
+    let outer = names(error).join(".");
     let within = |name: &str| if outer.is_empty() { name.to_string() } else { format!("{outer}.{name}") };
     match error.kind() {
         ValidationErrorKind::Required { property } => vec![within(property.as_str().unwrap_or_default())],

@@ -5,7 +5,7 @@
 //! violation is therefore refused at once if the rules of other records read its table, and otherwise before the next
 //! write to its record. A cascade counts as such a write, so no event reports a record that the user could not store.
 
-use crate::api::{ID_BYTES_MAX, MISSING_REFERENCE};
+use crate::api::ID_BYTES_MAX;
 use crate::service::database::integrity::fields::Data;
 use crate::service::database::integrity::references::{Plan, Restriction};
 use crate::service::database::integrity::{references, tombstones};
@@ -178,7 +178,7 @@ impl<'a> Constraints<'a> {
                 }
                 let data = part::record(&section, id)?.map(|record| stored::object(&record.json)).transpose()?;
                 if data.is_some_and(|data| data.get(*field).is_some_and(|held| held == target)) {
-                    return Err(MISSING_REFERENCE.because(references::describe_missing(field, reference)));
+                    return Err(references::missing_error(field, reference));
                 }
                 Ok(())
             }

@@ -95,7 +95,7 @@ impl Selector<'_> {
         let findings = resolver.findings;
         conditions::warnings(&findings)?;
         budget.spend(seen.values.values().map(|values| values.len()).sum(), 0)?;
-        findings.matches_by_absence.map_or(Ok(condition), Err)
+        findings.matches_by_absence.or(findings.likely_typo).map_or(Ok(condition), Err)
     }
 
     /// Turns an upsert by a unique index into an update of the record that a creation would collide with. If the caller
