@@ -1,12 +1,12 @@
 // `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
 
-import { keepUndefined } from "../../client/typescript/ids.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
-import { decode, encode, jsonOf, wellFormed } from "./encoding.js";
+import { decode, encode, wellFormed } from "./encoding.js";
 import { AbortSignal as Signals } from "./events.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
 import { Permits, host, inTurn, pending, request, send } from "./host.js";
+import { requestOf } from "./json.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
@@ -191,25 +191,12 @@ function parseReply(service, endpoint, reply) {
   return parsed;
 }
 
-/**
- * The errors with which the account's own actors have refused calls, and those with which services have refused a user.
- * An endpoint that does not catch one passes its reason on.
- * @type {WeakSet<object>}
- */
-export const innerRefusals = new WeakSet();
-
-/** The errors of `asUser` that say that a limit is reached. An endpoint need not declare them. @type {WeakSet<object>} */
-export const reachedLimits = new WeakSet();
-
 /** The errors of `asUser` that say that the user's session has ended. @type {WeakSet<object>} */
 export const signOuts = new WeakSet();
 
-/** Adds an error to the sets above, and returns it. @param {any} error @param {string} prefix @param {string} service */
-function classified(error, prefix, service) {
-  const isRefusal = error.code < 500 && error.outcome === "ran" && error.source === "service";
-  const isOfActor = service === "actor" && error.id === "actor.call";
-  if (isRefusal && (isOfActor || (prefix && [403, 404].includes(error.code)))) innerRefusals.add(error);
-  if (prefix && error.reason === "limit_reached") [innerRefusals, reachedLimits].forEach((set) => set.add(error));
+/** Adds an error to `signOuts` if it is one, and returns it. @param {any} error @param {string} prefix */
+function classified(error, prefix) {
+  const isRefusal = error.outcome === "ran" && error.source === "service";
   if (prefix && error.code === 401 && !isRefusal && error.reason !== "sign_in_required") signOuts.add(error);
   return error;
 }
@@ -219,10 +206,10 @@ export function callWith(prefix) {
   /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
   return async function call(service, endpoint, body = {}, options = {}) {
     const failure = failureOf(service, endpoint);
-    const json = jsonOf(keepUndefined(service, endpoint, body));
+    const json = JSON.stringify(requestOf(service, endpoint, body));
     const reply = await request("call", [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
     if (!reply.error) return parseReply(service, endpoint, reply);
-    throw classified(failure(reply.error), prefix, service);
+    throw classified(failure(reply.error), prefix);
   };
 }
 
@@ -239,12 +226,12 @@ export function streamWith(prefix) {
    */
   return function stream(service, endpoint, body = {}, options = {}) {
     const opening = (async () => {
-      const json = jsonOf(keepUndefined(service, endpoint, body));
+      const json = JSON.stringify(requestOf(service, endpoint, body));
       /** @type {any[]} */
       const signals = [options.signal, closesStreams].filter(Boolean);
       const signal = signals.length > 1 ? Signals.any(signals) : signals[0];
       const failure = failureOf(service, endpoint);
-      const opened = new HostStream(signal, (fields) => classified(failure(fields), prefix, service));
+      const opened = new HostStream(signal, (fields) => classified(failure(fields), prefix));
       await opened.open(() => send("open", [opened.id, prefix + wellFormed(service), wellFormed(endpoint)], json));
       /** @param {ReadableStreamDefaultController<unknown>} controller */
       const pull = async (controller) => {

@@ -8,13 +8,12 @@ pub(crate) use errors::{has_run, no_longer_valid, not_stored, outdated_reads, un
 pub(crate) use retries::StepOptions;
 
 use crate::announcement::Announcement;
-use crate::endpoint::Contract;
+use crate::endpoint::{Contract, is_failure_of_code};
 use crate::http::HttpResponse;
 use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
 use crate::journal::pass::{Begun, Cause, Conflict, Mode, Pass};
 use crate::journal::rows::{Loaded, Revision, Store};
-use crate::reasons::FAILED;
 use crate::resources::gateway;
 use crate::visitors;
 use futures::FutureExt;
@@ -22,8 +21,8 @@ use futures::future::{BoxFuture, Shared, join};
 use sdk::{Error, Result};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
-use wire::Outcome;
 use wire::error::reasons::{DISK_FULL, ID_REUSED};
+use wire::{Outcome, Source};
 
 /// The state of one attempt. The default belongs to an invocation without a journal.
 #[derive(Default)]
@@ -165,7 +164,18 @@ impl Effects {
     pub(crate) fn check(&self, response: HttpResponse) -> Result<HttpResponse> {
         let Some(contract) = &self.contract else { return Ok(response) };
         let has_acted = self.has_journal() && self.lock().pass.has_acted();
-        contract.check(response, has_acted)
+        let checked = contract.check(response, has_acted);
+        checked.map_err(|error| if error.failed_status().is_some() { self.passed_on(error) } else { error })
+    }
+
+    /// Says how far the caller of an endpoint may rely on a limit or an outage that its handler has not caught.
+    fn passed_on(&self, error: Error) -> Error {
+        if self.only_reads() {
+            return error.with_outcome(Outcome::NotRun);
+        }
+        // Clients retry an error of the cluster by themselves, which must repeat no effect.
+        let is_repeatable = self.has_journal() && !self.lock().pass.has_sent_unsafe_fetch();
+        Error { source: if is_repeatable { error.source } else { Source::Service }, outcome: Outcome::Unknown, ..error }
     }
 
     pub(crate) fn has_journal(&self) -> bool {
@@ -398,7 +408,7 @@ impl Effects {
         let (is_due, revision) = {
             let mut state = self.lock();
             if has_failed {
-                let is_decided = !ending.is_held && result.as_ref().err().is_none_or(|error| error.is(&FAILED));
+                let is_decided = !ending.is_held && result.as_ref().err().is_none_or(is_failure_of_code);
                 self.end_failed_pass(&mut state, is_decided);
             } else if store.is_visitor && (state.pass.stored > 0 || state.pass.is_retry() && !is_finished) {
                 state.pass.finish();

@@ -1,6 +1,7 @@
 //! What an attempt decides about the next one: whether it resumes the journal, runs afresh, or is pointless.
 
 use super::{Effects, History, State, Stop};
+use crate::endpoint::is_failure_of_code;
 use crate::http::HttpResponse;
 use crate::journal::entry::Entry;
 use crate::journal::pass::Pass;
@@ -159,7 +160,9 @@ impl Effects {
             });
         };
         match result {
-            Err(error) if error.is(&FAILED) => Err(unsafe_retry(format!("{why}. The failure: {}", error.detail))),
+            Err(error) if is_failure_of_code(&error) => {
+                Err(unsafe_retry(format!("{why}. The failure: {}", error.detail)))
+            }
             // A step adds the reason to its own report.
             Ok(response) if self.is_step() => Ok(response),
             Ok(response) if self.policy.can_wait => {

@@ -1,6 +1,7 @@
 // node as-user.mjs URL TOKEN: whose rights `asUser` has, in a project, a package, a retry and after a sign-out.
 
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { cached, member, owner, page } from "./helpdesk.mjs";
 
 const table = "desk/tickets";
@@ -39,6 +40,32 @@ await assert.rejects(async () => (await api(ann).votes()).next(), { code: 403, r
 const voteThrice = async () => [await api(ann).vote(), await api(ann).vote(), await api(ann).vote()];
 await assert.rejects(voteThrice, ({ code, reason, retryAfterMs }) => code === 429 && reason === "limit_reached" && retryAfterMs > 0);
 await api(bob).vote();
+
+// After a short limit, a retry under the same key finishes the call without repeating the first write.
+for (let knocks = 1, wasLimited = false; !wasLimited; knocks++) {
+  const knock = () => api(ann).knock({}, { idempotencyKey: `knock-${knocks}` });
+  const reply = await knock().catch(async ({ code, retryAfterMs }) => {
+    assert.equal(code, 429);
+    wasLimited = true;
+    await sleep(retryAfterMs + 50);
+    return knock();
+  });
+  assert.deepEqual(reply, { knocks });
+}
+
+assert.deepEqual(await api(ann).addTask({ record: { title: "one", salary: 91_234 } }), { record: { title: "one" } });
+for (const asAccount of [false, true]) {
+  for (const [record, code, reason, field] of [
+    [{ title: "too long" }, 400, "invalid_record", "title"],
+    [{ title: "one" }, 409, "not_unique", "title"],
+    [{ ticket: "missing" }, 400, "missing_reference", "ticket"],
+  ]) {
+    const error = await api(ann).addTask({ record, asAccount }).catch((error) => error);
+    assert.deepEqual([error.code, error.reason, error.failedAt?.fields[0].field], [code, reason, field], error.message);
+    assert.ok(error.message.startsWith(`${field}: `), error.message);
+  }
+}
+await assert.rejects(api(ann).addTask({ record: { id: 5 } }), { code: 500, reason: "function_failed" });
 
 const annsId = ann.auth.user.id;
 await owner.search.index({ index: "notes", id: "one", data: { author: annsId, text: "jam" } });
