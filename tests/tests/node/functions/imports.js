@@ -132,7 +132,7 @@ function builtIns() {
   return [
     [/(\d+)(x)?/.test("a12b"), /z/.test("a"), RegExp.$1, RegExp.$2, RegExp.lastMatch, RegExp.leftContext, RegExp["$'"]],
     ["a1b2".replace(/(\d)/g, "-"), RegExp.$1, "yyyy".match(/(y+)/).index, RegExp.$1],
-    dates.map((text) => [new Date(text), Date.parse(text)]),
+    dates.map((text) => [new Date(text).toJSON(), Number.isNaN(Date.parse(text)) ? null : Date.parse(text)]),
     [new Late(0) instanceof Late, new Date().constructor === Date, typeof Date()],
     [new TypeError("no tea"), captured, new DOMException("late", "AbortError")].map(({ stack }) => stack.split(" (")[0].split("\n")[0]),
     captured.stack.split("\n")[1].includes("at builtIns"),
