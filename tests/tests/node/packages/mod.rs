@@ -17,6 +17,7 @@ mod stripe;
 mod switching;
 mod tenancy;
 mod upgrades;
+mod values;
 mod workers;
 
 use crate::projects::{Project, assert_has, node};
