@@ -82,10 +82,11 @@ fn a_result_that_does_not_fit_is_an_error_with_an_unknown_outcome() {
         let calls = json!([{"service": "s", "endpoint": "One"}, {"service": "s", "endpoint": "Two", "reply": "do"}]);
         call(&sandbox, "a", json!({"tag": 0, "calls": calls})).unwrap();
         sandbox.advance(SECOND);
-        let error = &tags(&sandbox, "a")[1]["error"];
+        // The fake class fails with the error in its arguments. The call without a reply method has lost nothing.
+        let letters = dead_letters(&sandbox, "a");
+        assert_eq!(letters.iter().map(|letter| letter.call).collect::<Vec<_>>(), [false]);
+        let error = &letters[0].message.args.0["error"];
         assert_eq!(json!([error["reason"], error["outcome"]]), json!(["result_too_large", "unknown"]));
-        // The call without a reply method has lost nothing.
-        assert_eq!(inspect(&sandbox, "a").actor.dead_letters, 0);
     }
 }
 
