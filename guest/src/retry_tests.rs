@@ -42,7 +42,12 @@ const CASES: &[Case] = &[
     ("late read", &["stopped sent POST", "ok sent POST"], &[]),
     ("copied read", &["stopped sent error POST", "ok sent POST sent"], &[Mutant::ReplayOverwrittenRead]),
     ("waiting", &["needs afresh waiting", "ok new Debit"], &[]),
-    ("afresh waiting", &["ok waiting Debit", "ok new Debit"], &[]),
+    // As in "afresh payment", the retries end once a payment without a key has failed.
+    (
+        "afresh waiting",
+        &["ok waiting Debit", "ok new Debit", "stopped new", "stopped new Debit", "stopped waiting", "stopped waiting Debit"],
+        &[],
+    ),
     ("own mark", &["ok done Debit"], &[]),
     ("claim", &["stopped new", "ok claimed POST"], &[Mutant::IgnoreRelease]),
     ("booked", &["stopped error POST", "ok booked POST"], &[Mutant::IgnoreLeftover]),

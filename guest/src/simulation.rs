@@ -221,6 +221,10 @@ impl Gateway for World {
         !READS.contains(&endpoint)
     }
 
+    fn inspector(&self, service: &str) -> Option<&'static dyn sdk::records::Inspector> {
+        (service == "db").then_some(&service_db::internals::inspector::RecordInspector)
+    }
+
     fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
         Ok(())
     }

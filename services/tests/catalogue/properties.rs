@@ -90,6 +90,7 @@ fn properties_reach_the_endpoints_outside_the_table() {
             let expected: Vec<Property> = match table.iter().find(|it| it.name == endpoint.name) {
                 Some(declared) => declared.properties().collect(),
                 None if endpoint.name == "~UndoWrites" && endpoint.has(RestoreStep) => continue,
+                None if endpoint.name == "~Receive" => [table[0].table_properties, &[PartOfJob]].concat(),
                 None => table[0].table_properties.to_vec(),
             };
             assert_eq!(Vec::from_iter(endpoint.properties()), expected, "{}.{}", service.name(), endpoint.name);

@@ -179,7 +179,10 @@ async fn a_full_account_serves_its_site_and_its_triggers_wait_until_it_has_room(
     until("the run to be deleted", TIMEOUT, || async { Ok(call(&root, "workflow/Delete", run.clone()).await.ok()) })
         .await?;
     assert_eq!(call(&root, "workflow/List", json!({})).await?["runs"], json!([]));
-    assert_eq!(call(&root, "_/Jobs", json!({"service": "function"})).await?["jobs"][0]["attempts"], 0);
+    // The topic's job is held after its first refusal, which costs the event no attempt.
+    let jobs = call(&root, "_/Jobs", json!({"service": "event"})).await?;
+    assert!(jobs["jobs"][0]["attempts"].as_u64().is_some_and(|attempts| attempts <= 1), "{jobs}");
+    assert_eq!(call(&root, "event/DeadLetters", json!({"topic": "orders"})).await?["dead_letters"], json!([]));
 
     update(&root, "quotas", json!([{"bytes": 0}])).await?;
     wait_for_balance(&root, "112").await?;

@@ -33,7 +33,7 @@ fn each_property_selects_its_endpoints() {
         (ServesVisitors, "function app"),
         (ServesSites, "app"),
         (ManagesPackages, "package"),
-        (LongJobs, "actor function"),
+        (LongJobs, "actor event function"),
         (StartsWork, "function actor workflow event"),
         (InPackages, "db cache space search wallet secret event function actor workflow"),
         (StoresIn("actor"), "workflow"),

@@ -4,6 +4,7 @@ use super::retries::dead_letters;
 use super::triggers::{Running, leave, next, replay, report, reservation, settle};
 use super::*;
 use rand::prelude::*;
+use service_event::delivery::{EndDeliveryRequest, Slot};
 use service_event::trigger::*;
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -18,10 +19,14 @@ fn subscribed() -> Sandbox {
     events
 }
 
-/// Returns the next event, once the group has read past the blocked ones.
+/// Returns the next event, once the group has read past the blocked ones. It does that when its job finds none and ends.
 fn take(events: &Sandbox) -> Option<Running> {
     events.advance(Duration::ZERO);
-    next(events, "pay")
+    next(events, "pay").or_else(|| {
+        let slot = Slot::default().group("function:pay".into());
+        events.call(EndDeliveryRequest { topic: topic(), slot, why: String::new() }).unwrap();
+        next(events, "pay")
+    })
 }
 
 fn group(events: &Sandbox) -> GroupState {

@@ -70,10 +70,12 @@ fn an_event_that_expires_while_the_function_is_paused_can_be_replayed() {
     let mut both = Both::new();
     both.functions.call(consumer("hello", "a")).unwrap();
     both.run(0);
+    both.events.lose_node_after(0);
     both.publish(json!({"n": 1}));
     both.run(8 * 86_400);
     assert!(letters(&both)[0].expired);
     replay(&mut both, "function:hello");
+    both.run(60);
     assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
     assert!(log(&both.functions).contains("expired before they were delivered"));
 }

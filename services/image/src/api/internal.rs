@@ -59,7 +59,9 @@ pub struct Drawn {
     pub id: String,
 }
 
-/// Store the next part of a picture. The response holds the upload's id or, after the last part, the picture's version.
+/// Store the next part of a picture.
+///
+/// The response holds the upload's id or, after the last part, the picture's version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PutRequest {

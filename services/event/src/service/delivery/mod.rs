@@ -94,7 +94,7 @@ pub fn end(tx: &mut Tx, EndDeliveryRequest { topic, slot, .. }: EndDeliveryReque
     tx.keep_reply_until(tx.now().plus(REPLY_KEPT));
     tx.cancel_job(&slot.job_name())?;
     // The events of a removed consumer have waited for the end of its last attempt.
-    if slot.is_of_trigger() && triggers::Trigger::read(tx, &slot.stored_group())?.pending.is_some() {
+    if slot.is_of_trigger() && triggers::Trigger::read(tx, &slot.stored_group())?.has_pending_work() {
         return triggers::members::proceed(tx, ProceedRequest::default().topic(topic).group(slot.stored_group()));
     }
     dispatch(tx, DispatchRequest { topic, group: slot.stored_group() })

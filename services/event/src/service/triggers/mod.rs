@@ -71,6 +71,10 @@ impl Trigger {
         Ok(rows.get_at(&TRIGGERS, group)?.unwrap_or_default())
     }
 
+    pub fn has_pending_work(&self) -> bool {
+        self.pending.is_some()
+    }
+
     /// Returns the consumer that gets the events.
     pub fn active(&self) -> Option<&str> {
         self.consumers.last().map(|member| member.consumer.as_str())
