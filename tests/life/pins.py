@@ -26,8 +26,8 @@ def are_endangered(shop: Shop, old: Release, new: Release) -> bool:
 
 
 def may_be_overridden(shop: Shop, old: Release, new: Release) -> bool:
-    """Returns whether a push drops or converts only fields that no version of the workflows uses."""
-    changes_fields = (new.drops, new.form.price) != (old.drops, old.form.price)
+    """Returns whether a push drops, fills or converts only fields that no version of the workflows uses."""
+    changes_fields = (new.drops, new.form.price, new.form.weight) != (old.drops, old.form.price, old.form.weight)
     return changes_fields and not are_endangered(shop, old, new)
 
 

@@ -116,7 +116,8 @@ def intend(shop: Shop, release: Release) -> None:
     shop.intended = release
     for order in shop.oracle.orders.values():
         order.met |= shop.operations()
-    if release.form.price != shop.oracle.live.form.price:
+    old, new = ((it.form.price, it.form.weight, it.drops, it.package) for it in (shop.oracle.live, release))
+    if old != new:
         shop.refusals = {"migrating"}
 
 
@@ -157,6 +158,9 @@ def push_broken(shop: Shop, release: Release) -> str:
         pass
     require(result.code == 1, "a broken release was not rejected", result.output)
     shop.intended = None
+    # Only a conversion in place keeps its table closed after a failure.
+    if release.form.price == shop.oracle.live.form.price:
+        shop.refusals = set()
     probe(shop)
     if not shop.refusals:
         invariants.check_records(shop)

@@ -5,7 +5,7 @@ use crate::model::file::dotted;
 use crate::model::kind::Kind;
 use crate::model::secrets::Secrets;
 use crate::model::step::{Action, Plan, Step};
-use crate::plan::{access, triggers};
+use crate::plan::access;
 use serde::Serialize;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -128,10 +128,6 @@ impl<'a> Report<'a> {
         if self.verbosity != Verbosity::Quiet && self.printed.borrow_mut().insert(warning.into()) {
             self.remark(&format!("warning: {warning}"));
         }
-    }
-
-    pub fn warn_of_triggers(&self, steps: &[Step]) {
-        triggers::warnings(steps).iter().for_each(|warning| self.warn(warning));
     }
 
     pub fn remark(&self, text: &str) {

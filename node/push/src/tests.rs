@@ -46,7 +46,7 @@ const NOT_SET_UP: [(&str, &str); 13] = [
 /// In any other service, an endpoint whose name starts with one of these verbs counts as configuration, unless it is
 /// listed in `DATA`.
 const SET_UP_VERBS: [&str; 7] = ["Set", "Configure", "Deploy", "Define", "Enable", "Install", "Register"];
-const DATA: [&str; 3] = ["cache.Set", "cache.SetMany", "secret.Set"];
+const DATA: [&str; 4] = ["cache.Set", "cache.SetMany", "secret.Set", "secret.SetNote"];
 
 #[test]
 fn the_project_file_covers_every_configuration_endpoint() {

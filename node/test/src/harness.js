@@ -11,7 +11,7 @@ import { differences, show } from "./values.js";
  * @property {(error: unknown) => string} describe Returns an error's message and stack.
  * @property {typeof import("../../../client/typescript/actor.js").actorProxy} actorProxy
  * @property {typeof import("../../../client/typescript/transaction.js").runTransaction} runTransaction
- * @property {typeof import("../../../client/typescript/ids.js").keepUndefined} keepUndefined
+ * @property {typeof import("../../../wasm/prelude/json.js").requestOf} requestOf
  * @property {typeof import("../../../wasm/prelude/client.js").withPaging} withPaging
  */
 /** @typedef {{ test: string | null, streams?: string[], strict?: boolean, is_package?: boolean }} Input */
@@ -70,7 +70,7 @@ class Run {
     if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {
-      const request = { service, endpoint, body: await toJson(this.host.keepUndefined(service, endpoint, body)), as, id: idempotencyKey };
+      const request = { service, endpoint, body: this.host.requestOf(service, endpoint, body), as, id: idempotencyKey };
       const reply = await requestUntil(signal, this.host, isStream ? "open" : "call", request);
       return isStream ? this.#items(reply.stream) : reply;
     } catch (error) {
@@ -278,34 +278,24 @@ function workflowRun(host, call, name, id) {
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
- * Sends a request to the public URL of a function or an app.
+ * Sends a request to the public URL of a function or an app, or to a link of a service.
  * @param {Host} host @param {string} address @param {RequestInit} [init]
  */
 async function visit(host, address, init) {
   const request = new Request(new URL(address, "http://localhost"), init);
   const { hostname, pathname, search } = new URL(request.url);
   const [, app] = /^([^.]+)\.localhost$/.exec(hostname) ?? [];
-  const [, name, path] = (["localhost", "commons.test"].includes(hostname) && /^\/fn\/([^/]+)(.*)$/.exec(pathname)) || [];
-  if (!app && !name) throw new TypeError(`t.fetch reaches /fn/NAME/… and http://NAME.localhost/…, but not ${address}`);
+  if (!app && !["localhost", "commons.test"].includes(hostname)) {
+    throw new TypeError(`t.fetch reaches /fn/NAME/…, http://NAME.localhost/… and the links that services return, but not ${address}`);
+  }
+  const [, name = "", path = pathname] = /^\/fn\/([^/]+)(.*)$/.exec(pathname) ?? [];
+  const service = name ? "function" : "route";
   const user = Reflect.get(init ?? {}, "as");
   if (user && (!app || typeof user.id !== "string")) throw new TypeError("as: needs an app's URL, and a user from await t.createUser(name)");
-  const target = app ? { service: "app", name: app, user: user?.id, path: pathname + search } : { service: "function", name, path: path + search };
+  const target = app ? { service: "app", name: app, user: user?.id, path: pathname + search } : { service, name, path: path + search };
   const content = { method: request.method, headers: [...request.headers], body: base64(await request.arrayBuffer()) };
   const { status, headers, body } = await requestUntil(init?.signal, host, "http", { ...target, ...content });
   return new Response(bytesOf(body), { status, headers });
-}
-
-/**
- * Returns a copy of a request with base64 in place of bytes, and text in place of big integers.
- * @param {Fields} request
- */
-async function toJson(request) {
-  const copy = JSON.parse(JSON.stringify(request, (_, value) => (typeof value === "bigint" ? String(value) : value)));
-  for (const [name, value] of Object.entries(request)) {
-    const isBinary = value instanceof Blob || value instanceof ArrayBuffer || ArrayBuffer.isView(value);
-    if (isBinary) copy[name] = base64(await new Blob([/** @type {BlobPart} */ (value)]).arrayBuffer());
-  }
-  return copy;
 }
 
 /** @type {(bytes: ArrayBuffer) => string} */

@@ -89,6 +89,7 @@ pub enum ConvertStep {
     Cancel,
     Reopen,
     Admit,
+    Hold,
 }
 
 impl Convert {

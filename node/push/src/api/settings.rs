@@ -31,6 +31,7 @@ pub const JOBS: Listing<Limit, Both<Job, Object>> = listing("cron.Jobs", "jobs")
 pub const CREATE_JOB: Command<Both<ById, Schedule>> = command("cron.Create");
 pub const SCHEDULE_JOB: Command<Both<ById, Schedule>> = command("cron.Schedule");
 pub const PAUSE_JOB: Command<ById> = command("cron.Pause");
+pub const RESUME_JOB: Command<ById> = command("cron.Resume");
 pub const DELETE_JOB: Command<ById> = command("cron.Delete");
 
 pub fn read_file_rules(kind: Kind) -> Query<Nothing, RuleList> {

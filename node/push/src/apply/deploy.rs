@@ -117,7 +117,7 @@ fn switch(api: &Writer, entry: &Entry, version: u64) -> Result<()> {
     update(api, entry, changes)
 }
 
-fn update(api: &Writer, entry: &Entry, changes: Code) -> Result<()> {
+pub fn update(api: &Writer, entry: &Entry, changes: Code) -> Result<()> {
     api.write(code::FUNCTION.update, Both(entry.id(), changes.into()))?;
     deployed::settle(api, entry.kind, &entry.name, &mut deployed::read(api, entry.kind, &entry.name[0])?)
 }

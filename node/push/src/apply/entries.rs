@@ -1,6 +1,6 @@
 //! Sets and removes one entry.
 
-use super::{apps, deploy, installation, store, tables};
+use super::{apps, deploy, installation, stop, store, tables};
 use crate::api::calls::Writer;
 use crate::api::endpoint::{Both, ByPrefix};
 use crate::api::event::{self, ByGroup, Webhook};
@@ -18,7 +18,7 @@ const CONCURRENCY_DEFAULT: u64 = 4;
 
 /// Makes the change, and brings the entry's note up to date.
 pub fn apply(api: &Writer, step: &mut Step) -> Result<()> {
-    let (kind, entry) = (step.entry.kind, &mut step.entry);
+    let (only_resumes, kind, entry) = (step.only_resumes(), step.entry.kind, &mut step.entry);
     match step.action {
         Action::Keep => return Ok(()),
         Action::Forget => return store::delete(api, &entry.note.key()),
@@ -26,8 +26,14 @@ pub fn apply(api: &Writer, step: &mut Step) -> Result<()> {
             remove(api, entry)?;
             return store::delete(api, &entry.note.key());
         }
+        Action::Stop => return stop::entry(api, entry),
         Action::Create | Action::Update => {
-            set(api, entry)?;
+            if only_resumes {
+                api.write(settings::RESUME_JOB, entry.id())?;
+            } else {
+                set(api, entry)?;
+            }
+            entry.note.memo.is_stopped.unset();
             entry.live = fetch::entries::one(api, kind, &entry.name)?;
             (entry.note.is_applied, entry.note.is_only_found) =
                 step.restored.as_ref().map_or((true, false), |note| (note.is_applied, note.is_only_found));
@@ -142,7 +148,7 @@ fn group(api: &Writer, entry: &mut Entry) -> Result<()> {
 
 fn schedule(api: &Writer, entry: &mut Entry) -> Result<()> {
     if let Some(live) = &entry.live {
-        if live.is_paused {
+        if live.is_paused && !*entry.note.memo.is_stopped {
             entry.note.memo.paused.set(true);
             store::note(api, &entry.note)?;
         }

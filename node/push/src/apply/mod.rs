@@ -13,6 +13,7 @@ pub mod migrations;
 pub mod rehearsal;
 mod reservations;
 pub mod stages;
+mod stop;
 pub mod store;
 mod tables;
 mod trial;

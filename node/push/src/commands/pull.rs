@@ -91,6 +91,10 @@ fn read(api: &Reader, kinds: Vec<Kind>, notes: &[Note], empty: &Reader, files: &
             let path = kind.path_of(&name);
             let about: Vec<&Note> = notes.iter().filter(|note| note.is_about(kind, &name)).collect();
             let note = about.iter().find(|note| live.is_seen_in(note)).or(about.first()).copied();
+            // A push of the pulled file would start it again.
+            if note.is_some_and(|note| *note.memo.is_stopped && live.is_seen_in(note)) {
+                continue;
+            }
             let built_in = fetch::entries::one(empty, kind, &name)?
                 .map(|live| live.spec.to_object())
                 .filter(|value| !value.is_empty());
@@ -164,7 +168,7 @@ fn add_script(entry: &mut Entry, code: &mut Code, files: &mut Files) {
     if *code.entrypoint == entry.name[0] {
         code.entrypoint.unset();
     }
-    if entry.kind == Kind::Function && code.has_trigger() {
+    if entry.kind == Kind::Function && (code.has_trigger() || code.has_privileges()) {
         code.private.or_set(false);
     }
     let runtime = code.runtime.unset();

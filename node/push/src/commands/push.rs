@@ -20,6 +20,7 @@ use crate::plan::{self, access};
 use crate::read::{self, checkout};
 use crate::report::{Report, Reporter, Verbosity, count};
 use crate::review;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 pub use crate::review::backlog::WaitingEvents;
 
@@ -40,7 +41,7 @@ pub struct PushFlags {
 impl Account {
     pub fn push(&self, me: &Identity, file: &File, asked: &PushFlags, reporter: &dyn Reporter) -> Result<()> {
         let report = Report::new(reporter, if asked.dry_run { Verbosity::DryRun } else { Verbosity::Normal });
-        Pusher { api: &self.api, me, file, asked, report: &report }.push()?;
+        Pusher { api: &self.api, me, file, asked, report: &report, own_release: &self.own_release }.push()?;
         let (account, made) = (&me.account, report.changes());
         let changes = count(made, "change");
         reporter.remark(&match (made, asked.dry_run) {
@@ -58,6 +59,7 @@ pub(super) struct Pusher<'a> {
     pub file: &'a File,
     pub asked: &'a PushFlags,
     pub report: &'a Report<'a>,
+    pub own_release: &'a AtomicU64,
 }
 
 impl Pusher<'_> {
@@ -160,6 +162,7 @@ impl Pusher<'_> {
         let commit = if lock.is_some() { checkout::commit(&self.file.folder) } else { String::new() };
         let release = Release { project: plan.project, token: self.me.token.clone(), commit, ..Release::default() };
         let mut rollout = Rollout::begin(self.api, self.options(), self.report, lock, history, release)?;
+        self.own_release.store(rollout.number(), Ordering::Relaxed);
         let is_final = plan.steps.iter().all(|step| !step.is_provisional);
         plan.steps.retain(|step| is_final || !waits_for_address(step));
         plan.steps.sort_by_key(|step| (step.entry.kind, step.is_provisional));
@@ -195,9 +198,12 @@ impl Pusher<'_> {
                      than release {number}. Push from a full clone, or run `git fetch --unshallow`"
                 ));
             }
-            (None, Some(line)) => self.report.warn(&format!(
-                "this checkout may be older than release {number}, because it brings back earlier {line}"
-            )),
+            // Under `--watch`, the checkout is known to be the one that has made the release.
+            (None, Some(line)) if self.own_release.load(Ordering::Relaxed) != *number => {
+                return Some(format!(
+                    "this checkout may be older than release {number}, because it would bring back earlier {line}"
+                ));
+            }
             _ => {}
         }
         None
@@ -209,7 +215,7 @@ impl Pusher<'_> {
 fn waits_for_address(step: &Step) -> bool {
     match step.entry.kind {
         // Removals wait too, because a postponed entry may still use what they remove.
-        _ if step.action == Action::Remove => true,
+        _ if step.action.is_removal() => true,
         Kind::App => step.is_provisional && step.entry.live.is_some(),
         Kind::Database | Kind::Installation => false,
         _ => step.is_provisional,

@@ -72,12 +72,11 @@ impl Account {
         if asked.dry_run {
             let all = Vec::from_iter(&plan.steps);
             all.iter().for_each(|step| review::backlog::warn_of_collection(&report, &all, step));
-            report.warn_of_triggers(&plan.steps);
             plan.steps.iter().try_for_each(|step| report.step(step))?;
         } else {
-            progress::reopen(api, &project, &earlier.migrations)?;
             let release = Release { project, token, undoes: Some(number), ..Release::default() };
             let mut rollout = Rollout::begin(api, options, &report, lock.as_ref(), history, release)?;
+            rollout.undone_migrations.clone_from(&earlier.migrations);
             let mut switched = rollout.switch(plan.steps, vec![]);
             if !earlier.migrations.is_empty() {
                 switched = switched.and_then(|()| progress::release_holds(api, &plan.project));

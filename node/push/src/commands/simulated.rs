@@ -85,7 +85,8 @@ impl TestedProject {
         let me = &Identity { scopes: vec!["admin".into()], ..Identity::default() };
         let report = &Report::new(reporter, Verbosity::Quiet);
         let stored = values.iter().try_for_each(|(key, value)| store::secret(api, key, value));
-        let pushed = stored.and_then(|()| Pusher { api, me, file, asked: &PushFlags::default(), report }.push());
+        let (asked, own_release) = (&PushFlags::default(), &Default::default());
+        let pushed = stored.and_then(|()| Pusher { api, me, file, asked, report, own_release }.push());
         pushed.or_else(|why| invalid(format!("the project cannot be loaded: {}", why.detail())))
     }
 

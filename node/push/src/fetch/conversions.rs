@@ -14,7 +14,9 @@ use std::collections::BTreeSet;
 
 /// Returns the status of a conversion, or `None` if its table does not exist.
 pub fn status(api: &Reader, address: Address) -> Result<Option<ConversionStatus>> {
-    Ok(api.find(db::READ_CONVERSION, ReadConversion { address, after: None })?.map(|page| page.status))
+    Ok(api
+        .find(db::READ_CONVERSION, ReadConversion { address, after: None })?
+        .map(|page| ConversionStatus { is_held: page.held == Some(true), ..page.status }))
 }
 
 /// Reads the notes and conversions of a project's migrations, and loads the code of those that may have to run.

@@ -138,6 +138,14 @@ impl Table {
         table
     }
 
+    /// Returns the table as it stays after it has left the file: end users cannot reach it, and it publishes nothing.
+    pub(crate) fn unlisted(&self) -> Table {
+        let mut table = self.without_rules();
+        table.topic.unset();
+        table.triggers.unset();
+        table
+    }
+
     pub(crate) fn protect(&mut self, field: &str, setter: &str) {
         self.fields.edit().insert(field.into(), setter.into());
     }

@@ -155,7 +155,8 @@ impl Saved {
         let mut note = step.stored.clone();
         let hidden = secrets::hide(kind, &kind.path_of(&entry.name), &mut value, live, note.as_ref());
         if let Some(note) = &mut note {
-            note.memo = Memo { prefixes: note.memo.prefixes.clone(), ..Memo::default() };
+            let Memo { prefixes, domains, is_stopped, .. } = note.memo.clone();
+            note.memo = Memo { prefixes, domains, is_stopped, ..Memo::default() };
             if !live.is_seen_in(note) {
                 (note.is_applied, note.inputs) = (false, String::new());
             }
@@ -182,6 +183,10 @@ impl Saved {
     /// Returns the settings, with their private values if those are known.
     pub fn spec(&self, kind: Kind) -> Option<Spec> {
         Some(Spec::new(kind, self.value.clone()?.into_iter().chain(self.private.clone()).collect()))
+    }
+
+    pub fn is_stopped(&self) -> bool {
+        self.note.as_ref().is_some_and(|note| *note.memo.is_stopped)
     }
 
     /// Returns whether code needs no restore. Version 0 is code that has never been deployed successfully.

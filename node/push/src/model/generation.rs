@@ -1,4 +1,4 @@
-//! A project's *generation* rises with each migration that changes values in place. Code and pages send it as their
+//! A project's *generation* rises with each migration that converts or fills records. Code and pages send it as their
 //! `release`, so that they need a new deployment only when the meaning of a value may have changed.
 
 use super::migration::{MigrationCode, MigrationFile, Progress, number};
@@ -14,10 +14,10 @@ pub fn after(migration: &str) -> u64 {
 pub fn of(project: &Project, state: &MigrationState) -> u64 {
     let names = state.names_of(project);
     let counts = |note: &&Progress| note.is_done || project.migrations.iter().any(|file| file.is_same(note));
-    let begun = state.all().filter(|note| note.is_in_place && names.contains(note.project.as_str())).filter(counts);
-    let is_in_place =
-        |file: &&MigrationFile| matches!(state.code.get(&file.path), Ok(MigrationCode::Conversion(it)) if it.holds());
-    let pending = project.migrations.iter().filter(is_in_place).map(|file| after(&file.name));
+    let begun =
+        state.all().filter(|note| note.begins_generation() && names.contains(note.project.as_str())).filter(counts);
+    let converts = |file: &&MigrationFile| matches!(state.code.get(&file.path), Ok(MigrationCode::Conversion(_)));
+    let pending = project.migrations.iter().filter(converts).map(|file| after(&file.name));
     begun.map(|note| after(&note.name)).chain(pending).max().unwrap_or(0)
 }
 

@@ -230,6 +230,14 @@ impl Kind {
             || matches!(self, Kind::Group | Kind::Provider | Kind::Installation | Kind::Api | Kind::Schedule)
     }
 
+    /// Returns whether an entry that leaves the file is removed without `--prune`. It has neither data nor logs, or its
+    /// removal keeps them.
+    pub(crate) fn is_removed_at_once(self) -> bool {
+        let stays =
+            [Kind::Database, Kind::Search, Kind::Group, Kind::Function, Kind::Workflow, Kind::App, Kind::Schedule];
+        !stays.contains(&self)
+    }
+
     /// Returns the path of an entry in the file.
     pub(crate) fn path_of(self, name: &[String]) -> Vec<String> {
         let mut name = name.iter().cloned();

@@ -96,6 +96,9 @@ pub struct Progress {
     /// Whether the table is known to have begun a fill. A table keeps no trace of one that is cancelled.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_begun: bool,
+    /// Whether a fill begins a [generation](super::generation). Those that ran with 0.1.4 or earlier do not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_fill_of_generation: bool,
 }
 
 impl Stored for Progress {
@@ -110,6 +113,11 @@ impl Progress {
     /// Returns the name under which a database knows the migration.
     pub fn full_name(&self) -> String {
         format!("{}/{}", self.project, self.name)
+    }
+
+    /// Returns whether the migration's table refuses the code and pages from before it.
+    pub fn begins_generation(&self) -> bool {
+        self.is_in_place || self.is_fill_of_generation
     }
 
     pub fn address(&self) -> Address {
@@ -149,6 +157,9 @@ pub struct ConversionStatus {
     pub total: usize,
     /// Whether it has changed a record.
     pub changed: bool,
+    /// Whether its table takes no writes.
+    #[serde(skip)]
+    pub is_held: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Deserialize)]
@@ -242,14 +253,14 @@ impl Migration {
     pub fn details(&self) -> Vec<String> {
         let line = |Converter { table, fills, .. }: &Converter| match fills.is_empty() {
             true => format!("changes {table} in place, so other writes to it get 503 until the switch"),
-            false => format!("fills {} in {table}, which stays online", fills.join(", ")),
+            false => format!("fills {} in {table}, so other writes to it get 503 during the switch", fills.join(", ")),
         };
         self.converter().into_iter().map(line).collect()
     }
 
     /// Returns whether an earlier push has left its table closed to writes.
     pub fn holds_its_table(&self) -> bool {
-        self.progress.is_in_place && self.status.is_some_and(|status| status.state == ConversionState::Running)
+        self.status.is_some_and(|status| status.is_held && status.state == ConversionState::Running)
     }
 
     /// Returns whether an earlier version of its function may have changed records.

@@ -80,6 +80,10 @@ documents! {
         copy: ArchiveCopy,
         /// The prefixes of the rules for files that belong to the project.
         prefixes: Vec<String>,
+        /// The domains of an app that the project has listed.
+        domains: Vec<String>,
+        /// Whether a push has stopped the entry, because the project no longer lists it.
+        is_stopped: bool,
         /// This is set while a paused job is being replaced, so that the next push pauses it if this one fails.
         paused: bool,
         /// Whether the project has users but no `[sign_in]`, and so leaves the sign-in options as they are.

@@ -134,8 +134,13 @@ impl Installable {
             if code.env.mistyped().is_none() {
                 code.env = self.package.env(&code.env, settings).into();
             }
-            if entry.kind == Kind::Function && !settings.grants.contains(&format!("public:{}", entry.name[0])) {
+            if entry.kind != Kind::Function {
+                continue;
+            }
+            if !settings.grants.contains(&format!("public:{}", entry.name[0])) {
                 code.private.set(true);
+            } else if !code.has_trigger() {
+                code.private.or_set(false);
             }
         }
         project

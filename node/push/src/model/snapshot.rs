@@ -52,7 +52,6 @@ pub struct MigrationState {
 #[serde(default)]
 pub struct Compatibility {
     pub breaking_changes: Vec<String>,
-    pub warnings: Vec<String>,
 }
 
 /// The state inside an installation. One that does not exist yet is an empty account.

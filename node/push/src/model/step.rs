@@ -29,9 +29,11 @@ pub enum Action {
     Create,
     Update,
     Remove,
+    /// The entry is no longer in the file, and stops acting. Its data, versions and logs stay.
+    Stop,
     /// The account already matches the entry in the file.
     Leave,
-    /// The entry is no longer in the file, and stays in the account.
+    /// The entry is no longer in the file, and stays in the account, where it does nothing by itself.
     Keep,
     /// The entry is no longer in the file, and all that is left to delete is the note that a push stored about it.
     Forget,
@@ -44,8 +46,14 @@ impl Action {
             Action::Create => Some("create"),
             Action::Update => Some("update"),
             Action::Remove => Some("remove"),
+            Action::Stop => Some("stop"),
             Action::Leave | Action::Keep | Action::Forget => None,
         }
+    }
+
+    /// Returns whether the action ends what an entry does, which is the last thing in a release.
+    pub fn is_removal(self) -> bool {
+        matches!(self, Action::Remove | Action::Stop)
     }
 }
 
@@ -93,6 +101,13 @@ impl Step {
 
     pub fn is_change(&self) -> bool {
         self.action.verb().is_some()
+    }
+
+    /// Returns whether the step brings back a stopped schedule as it was.
+    pub fn only_resumes(&self) -> bool {
+        let Entry { kind, note, live, .. } = &self.entry;
+        let is_unchanged = note.inputs == self.inputs && live.as_ref().is_some_and(|live| live.is_seen_in(note));
+        *kind == Kind::Schedule && *note.memo.is_stopped && is_unchanged
     }
 
     /// Returns whether the step creates or updates an entry of this kind.

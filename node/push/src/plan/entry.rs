@@ -1,7 +1,7 @@
 //! Decides the action for one entry, in the same way for every kind.
 
+use super::kinds;
 use super::planner::{Planner, Resolved};
-use super::{kinds, unlisted};
 use crate::document::{Document, Field, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
@@ -10,36 +10,6 @@ use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
 use crate::model::{diff, secrets};
 use guest::settings::SECRET_PREFIX;
-
-/// Decides what becomes of an entry that is no longer wanted.
-pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {
-    let (Some(live), None) = (&step.entry.live, planner.other_owner(&step.entry)) else {
-        step.action = Action::Forget;
-        return Ok(());
-    };
-    if step.entry.note.is_only_found {
-        step.action = Action::Forget;
-        step.entry.warnings.push("it is not in the file, but stays, because no push has created or changed it".into());
-        return Ok(());
-    }
-    let may_remove = planner.options.prune || step.entry.kind.is_file_rules();
-    if let Some(why) = live.in_use.clone().or((!may_remove).then(|| "only --prune removes it".into())) {
-        if let Some(closed) = unlisted::closed(&step.entry) {
-            step.entry.spec = closed;
-            compare(planner, step, &Ok(Content::None))?;
-            step.entry.warnings.push("it is not in the file, so it is closed to end users. Its data stays".into());
-            return Ok(());
-        }
-        (step.action, step.details) = (Action::Keep, vec![format!("it is not in the file, but {why}")]);
-        return Ok(());
-    }
-    let is_reset = !step.entry.kind.is_deletable();
-    if is_reset {
-        compare(planner, step, &Ok(Content::None))?;
-    }
-    step.action = if is_reset && step.action == Action::Leave { Action::Forget } else { Action::Remove };
-    Ok(())
-}
 
 /// Sets the step's action to `Create`, `Update` or `Leave`.
 pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<Content>) -> Result<()> {
@@ -129,7 +99,7 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
     }
     step.is_renewal |= entry.has_same_script();
     entry.warnings.extend(shared);
-    kinds::check_update(planner, entry)
+    if step.only_resumes() { Ok(()) } else { kinds::check_update(planner, &mut step.entry) }
 }
 
 /// Returns what the entry's note records of its settings: the unreadable keys, and the names of secrets.

@@ -54,12 +54,11 @@ pub(super) fn compare(
 
 /// Refuses an interface that is not valid, or that could break its callers without `--breaking`.
 pub(super) fn check_callers(host: &Planner, entry: &mut Entry) -> Result<()> {
-    let Compatibility { breaking_changes, warnings } = host.account.compatibility.get(&entry.name[0])?;
+    let Compatibility { breaking_changes } = host.account.compatibility.get(&entry.name[0])?;
     let may_break = host.options.breaking.iter().any(|name| *name == entry.name[0] || name == ANY_INSTALLATION);
     if !breaking_changes.is_empty() && !may_break {
         return refused(Problem::BreaksCallers { name: entry.name[0].clone(), changes: breaking_changes.clone() });
     }
-    entry.warnings.extend_from_slice(warnings);
     entry.warnings.extend(breaking_changes.iter().map(|change| format!("this can break callers: {change}")));
     Ok(())
 }
@@ -158,7 +157,7 @@ pub fn warn_of_unlisted(project: &Project, steps: &mut [Step]) {
         for other in &others {
             let (name, source) = (&other.entry.name[0], other.declared.source.typed());
             if other.entry.spec.installation().may_call(&old.name[0]) {
-                old.warnings.push(format!("{name} has a grant to call it, and gets 404 once it is removed"));
+                old.warnings.push(format!("{name} has a grant to call it, and gets 404 from now on"));
             }
             if other.action == Action::Create && source.is_some() && source == old.note.declared.source.typed() {
                 old.warnings

@@ -22,7 +22,7 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
             entry.kept = database(new, entry.old().database(), planner)?;
             entry.warnings.extend(unlisted::keep_referring_tables(new, entry.live.as_ref()));
         }
-        (Spec::Domains(new), _) => entry.kept = domains(new, entry.old().domains(), options)?,
+        (Spec::Domains(new), _) => entry.kept = domains(new, entry, options)?,
         (Spec::FileRules(new), _) => file_rules(new, entry)?,
         (Spec::Code(code), Content::Script(script)) => {
             entry.file = code.file.unset().cloned();
@@ -74,7 +74,7 @@ fn database(new: &mut Database, old: &Database, planner: &Planner) -> Result<Vec
             Some(_) => {}
             None => {
                 kept.push(format!("tables.{name} (closed to end users)"));
-                tables.insert(name.clone(), old.without_rules());
+                tables.insert(name.clone(), old.unlisted());
             }
         }
     }
@@ -85,16 +85,19 @@ fn check_keys(place: &str, table: &impl Document) -> Result<()> {
     table.check_keys().or_else(|why| invalid(format!("{place}: {why}")))
 }
 
-fn domains(new: &mut Domains, old: &Domains, options: &Options) -> Result<Vec<String>> {
+/// Returns the domains that the app keeps although the file lacks them, because they were added by hand.
+fn domains(new: &mut Domains, entry: &mut Entry, options: &Options) -> Result<Vec<String>> {
     let given = Vec::from_iter(new.domains.iter().map(|name| name.trim_end_matches('.').to_lowercase()));
     let is_label =
         |label: &str| !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
     if new.domains.mistyped().is_some() || !given.iter().all(|name| name.split('.').all(is_label)) {
         return invalid("domains: must be a list of host names in ASCII, such as [\"www.example.com\"]");
     }
-    let kept = old.domains.iter().filter(|old| !options.prune && !given.contains(old));
-    new.domains.set(as_set(given.iter().chain(kept.clone())));
-    Ok(kept.map(|domain| format!("the domain {domain}")).collect())
+    let mut kept = entry.old().domains().domains.cloned();
+    kept.retain(|old| !options.prune && !given.contains(old) && !entry.note.memo.domains.contains(old));
+    new.domains.set(as_set(given.iter().chain(&kept)));
+    entry.note.memo.domains.set(given);
+    Ok(kept.iter().map(|domain| format!("the domain {domain}")).collect())
 }
 
 /// A service replaces all its rules at once, so those of others are added to the project's.
@@ -116,13 +119,13 @@ fn file_rules(new: &mut FileRules, entry: &mut Entry) -> Result<()> {
 fn app(planner: &Planner, app: &mut Code, entry: &mut Entry, content: &Content) -> Result<()> {
     app.build.unset();
     let has_folder = app.folder.unset().is_given();
-    let was_uploaded = entry.old().code().repo.typed().is_some_and(String::is_empty);
+    let was_uploaded = entry.old().code().repo.typed().is_some_and(String::is_empty) && !*entry.note.memo.is_stopped;
     match content {
         Content::Site(archive) => {
             entry.upload = Some(archive.clone());
             if app.publishable.is_given() { page_token(planner, app, entry) } else { Ok(()) }
         }
-        // `commons test` builds nothing, so a site that has not been built is an empty page there.
+        // A site that has not been built is an empty page.
         Content::Unbuilt => {
             entry.upload = Some(archive::pack(&Files::from([("index.html".into(), b"<!doctype html>".to_vec())]))?);
             Ok(())
@@ -149,7 +152,6 @@ fn page_token(planner: &Planner, app: &mut Code, entry: &mut Entry) -> Result<()
     if !is_active || memo.scopes != app.publishable {
         if let Some(old) = memo.token_id.typed().filter(|_| is_active) {
             entry.warnings.push(format!("open pages still use the old token. Later, run `commons token revoke {old}`"));
-            entry.warnings.push("once users reload the page, they must sign in again".into());
         }
         *memo = Memo::default();
         if let Err(why) = active.map_err(|why| why.detail()).and(planner.checker.check_scopes(&app.publishable)) {

@@ -186,6 +186,7 @@ impl Selector<'_> {
         };
         migration.progress.table = migration.converter().map(|it| it.table.clone()).unwrap_or_default();
         migration.progress.is_in_place = migration.converter().is_some_and(Converter::holds);
+        migration.progress.is_fill_of_generation = migration.converter().is_some_and(|it| !it.holds());
         if let MigrationCode::Script(code) = &migration.code {
             self.planner.need(&["function:write", "secret:Set"])?;
             self.planner.checker.try_script(&migration.progress.function(), code)?;

@@ -72,8 +72,12 @@ impl<'a> Planner<'a> {
         let project = &self.plan.project;
         let stored = self.account.notes.iter().find(|note| note.project == *project && note.is_about(kind, name));
         let new = Note { project: project.clone(), kind: kind.id().into(), name: name.clone(), ..Note::default() };
+        let mut live = self.account.live(kind, name)?.cloned();
+        if let Some(live) = live.as_mut().filter(|_| stored.is_some_and(|note| *note.memo.is_stopped)) {
+            live.problem = Some("it was stopped, and starts again".into());
+        }
         let entry = Entry {
-            live: self.account.live(kind, name)?.cloned(),
+            live,
             note: stored.cloned().unwrap_or(new),
             ..Entry::new(kind, name.clone(), Spec::new(kind, Object::new()))
         };
@@ -83,11 +87,8 @@ impl<'a> Planner<'a> {
     /// Returns another project that has pushed an entry. Projects share the rules for files without a conflict, because
     /// each owns different prefixes.
     pub fn other_owner(&self, entry: &Entry) -> Option<&'a str> {
-        let mut others = self
-            .account
-            .notes
-            .iter()
-            .filter(|note| note.project != self.plan.project && !note.is_only_found && !*note.memo.is_implied);
+        let is_listed = |note: &&Note| !note.is_only_found && !*note.memo.is_implied && !*note.memo.is_stopped;
+        let mut others = self.account.notes.iter().filter(is_listed).filter(|note| note.project != self.plan.project);
         let found = others.find(|note| note.is_about(entry.kind, &entry.name) && !entry.kind.is_file_rules());
         found.map(|note| note.project.as_str())
     }

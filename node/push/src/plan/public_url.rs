@@ -6,6 +6,7 @@ use crate::model::spec::Spec;
 use crate::model::step::Entry;
 
 /// Makes a function with a trigger private, and makes sure that none gains or loses its URL unnoticed because of that.
+/// A function that has privileges gets a URL only if its entry asks for one.
 pub(super) fn decide(entry: &mut Entry) -> Result<()> {
     let old = entry.old().code();
     let was_public = entry.live.is_some() && !*old.private;
@@ -24,6 +25,11 @@ pub(super) fn decide(entry: &mut Entry) -> Result<()> {
     } else if had_default {
         return invalid(
             "without a topic or a schedule it would get a public URL. Write `private = true` or `private = false`",
+        );
+    } else if new.has_privileges() {
+        return invalid(
+            "it has scopes or secrets, so say who may call it. Write `private = true`, or `private = false` for a URL \
+             that anybody can call without a token",
         );
     }
     Ok(())

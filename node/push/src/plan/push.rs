@@ -1,7 +1,7 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{api, entry, installation, migrations, public_url, sign_in};
+use super::{api, entry, installation, migrations, public_url, sign_in, unlisted};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
@@ -41,8 +41,8 @@ pub fn plan(project: &Project, account: &Snapshot, options: &Options, checker: &
     }
     installation::warn_of_unlisted(project, &mut steps);
     for step in &mut steps {
-        let unlisted = definition_of(project, step).into_iter().flat_map(|definition| &definition.unlisted);
-        let unknown = unlisted.filter(|name| !account.installed.contains(*name));
+        let called = definition_of(project, step).into_iter().flat_map(|definition| &definition.unlisted);
+        let unknown = called.filter(|name| !account.installed.contains(*name));
         step.entry.warnings.extend(unknown.map(|name| not_installed(name)));
     }
     planner.plan.steps = steps;
@@ -92,7 +92,7 @@ fn removed(planner: &mut Planner, kind: Kind, name: &Name) -> Result<Step> {
         step.action = Action::Forget;
         return Ok(step);
     }
-    entry::remove(planner, &mut step)?;
+    unlisted::remove(planner, &mut step)?;
     // The rollback of a removal must find the installation as it was.
     if kind == Kind::Installation && step.action == Action::Remove {
         step.inputs.clone_from(planner.account.contents.get(&name[0])?);

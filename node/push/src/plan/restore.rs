@@ -1,17 +1,16 @@
 //! Plans a rollback, or the recovery from a failed push.
 
 use super::planner::{Checker, Planner};
-use super::{entry, installation, unlisted};
+use super::{installation, unlisted};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::earlier::{Earlier, Saved};
 use crate::model::file::{Mistake, dotted};
 use crate::model::kind::Kind;
-use crate::model::live::Version;
 use crate::model::notes::Note;
 use crate::model::package::PROJECT;
 use crate::model::project::Options;
 use crate::model::snapshot::Snapshot;
-use crate::model::spec::{Code, Spec};
+use crate::model::spec::Spec;
 use crate::model::step::{Action, Plan, Step};
 use crate::model::{declared, diff};
 
@@ -30,8 +29,12 @@ pub fn plan(
             let mut step = planner.step(kind, &saved.name)?;
             let planned = match saved.spec(kind) {
                 Some(spec) if kind == Kind::Installation => reinstall(&mut planner, &mut step, saved, spec),
+                Some(_) if saved.is_stopped() => {
+                    step.action = if unlisted::is_acting(&step.entry) { Action::Stop } else { Action::Leave };
+                    Ok(())
+                }
                 Some(spec) => restore(&mut planner, &mut step, saved, spec),
-                None => entry::remove(&mut planner, &mut step).and_then(|()| stop_new_work(&mut planner, &mut step)),
+                None => unlisted::remove(&mut planner, &mut step),
             };
             match planned.and_then(|()| planner.check_token(&step)) {
                 Ok(()) if step.action == Action::Leave => {}
@@ -44,23 +47,6 @@ pub fn plan(
         }
     }
     Ok(planner.finish())
-}
-
-/// Takes the triggers from a new workflow that must stay for its runs, because the restored code does their work again.
-fn stop_new_work(planner: &mut Planner, step: &mut Step) -> Result<()> {
-    let old = step.entry.old();
-    if step.action == Action::Keep && !old.group().webhook_url.is_empty() {
-        step.entry.warnings.push("it is in use, so it stays, and its webhook still gets new events".into());
-    } else if step.action == Action::Keep && old.code().has_trigger() {
-        let code = Code { topic: String::new().into(), schedule: String::new().into(), ..old.code().clone() };
-        let mut saved = Saved::of(step);
-        saved.version = Version::None;
-        // The entry no longer matches the file that it was pushed from.
-        saved.note.get_or_insert_default().inputs.clear();
-        restore(planner, step, &saved, code.into())?;
-        step.entry.warnings.push("it stays for its unfinished runs, but no topic or schedule starts new ones".into());
-    }
-    Ok(())
 }
 
 /// Makes `step` restore an installation that existed.
@@ -94,7 +80,8 @@ fn reinstall(host: &mut Planner, step: &mut Step, saved: &Saved, spec: Spec) -> 
 /// Makes `step` restore an entry that existed.
 fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec) -> Result<()> {
     let (kind, entry) = (step.entry.kind, &mut step.entry);
-    if saved.is_current(entry.live.as_ref()) {
+    let is_stopped = *entry.note.memo.is_stopped;
+    if saved.is_current(entry.live.as_ref()) && !is_stopped {
         return Ok(());
     }
     if entry.has_workers() {
@@ -107,7 +94,7 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
             declared::revert(database, entry.old().database())?;
             entry.warnings.extend(unlisted::keep_referring_tables(database, entry.live.as_ref()));
         }
-        Spec::SignIn(_) => entry.note.memo.clone_from(&note.memo),
+        Spec::SignIn(_) | Spec::Domains(_) => entry.note.memo.clone_from(&note.memo),
         Spec::FileRules(rules) => {
             let own = [&note.memo.prefixes[..], &entry.note.memo.prefixes[..], &saved.prefixes[..]].concat();
             rules.retain(|prefix, _| own.contains(prefix));
@@ -137,7 +124,7 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
     if let (Some(live), Some(version)) = (&entry.live, entry.version) {
         step.details.push(format!("version: {} -> {version}", live.deployment.version));
     }
-    if step.details.is_empty() && entry.note.declared == note.declared {
+    if step.details.is_empty() && entry.note.declared == note.declared && !is_stopped {
         return Ok(());
     }
     step.action = if entry.live.is_some() { Action::Update } else { Action::Create };

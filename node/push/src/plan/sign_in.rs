@@ -24,15 +24,10 @@ pub(super) fn decide(planner: &Planner, step: &mut Step, file: &File) {
         return;
     }
     entry.note.memo.is_implied.set(true);
-    let is_own = was_listed && planner.other_owner(entry).is_none();
-    if is_own && planner.options.prune {
-        return;
+    // The options that have left the file are reset.
+    if !was_listed || planner.other_owner(entry).is_some() {
+        entry.spec = entry.old().clone();
     }
-    if is_own {
-        entry.note.memo.is_implied.unset();
-        entry.warnings.push("it is not in the file, but only --prune resets its options".into());
-    }
-    entry.spec = entry.old().clone();
 }
 
 /// Warns if a push begins to require a second factor, but the project has no mail with which users prove their address.

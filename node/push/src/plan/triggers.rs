@@ -79,8 +79,8 @@ pub fn has_successor(steps: &[&Step], old: &Step) -> bool {
     steps.iter().filter_map(|new| predecessor(steps, new)).any(|step| step.entry.path == old.entry.path)
 }
 
-/// Warns of each consumer that replaces another without taking over its group, or that takes the group of one that stays.
-pub fn warnings(steps: &[Step]) -> Vec<String> {
+/// Describes each consumer that replaces another without taking over its group, or that takes the group of one that stays.
+pub fn objections(steps: &[Step]) -> Vec<String> {
     let mut found = vec![];
     let steps = Vec::from_iter(steps);
     for new in &steps {

@@ -35,7 +35,7 @@ fn with_files(tools: &Tools, mut project: Project, options: &Options) -> Result<
     for mut entry in std::mem::take(&mut project.entries) {
         entry.content = match entry.kind {
             Kind::Installation => package(tools, &project.file, &entry.name[0], options),
-            Kind::App => site(tools, &project.file.folder, entry.spec.code(), options),
+            Kind::App => site(tools, &project, entry.spec.code(), options),
             kind if kind.has_script() => code(tools, &project, &entry),
             _ => Ok(Content::None),
         };
@@ -71,20 +71,21 @@ fn code(tools: &Tools, project: &Project, entry: &Definition) -> Result<Content>
     }
 }
 
-fn site(tools: &Tools, project: &Path, app: &Code, options: &Options) -> Result<Content> {
+fn site(tools: &Tools, project: &Project, app: &Code, options: &Options) -> Result<Content> {
     if app.build.mistyped().is_some() || (app.build.is_given() && app.folder.is_absent()) {
         return invalid("build: must be a command, such as \"npm run build\", that writes the app's `folder`");
     }
     // Whether an app can do without a folder depends on the account.
     let Some(folder) = app.folder.typed().filter(|_| app.repo.is_absent()) else { return Ok(Content::None) };
-    let folder = project.join(folder);
+    let folder = project.file.folder.join(folder);
     if publishes_project(&folder) {
         return invalid(
             "folder: this would publish the whole project. Move the site to a folder of its own, and name that here \
              or as `static` in app.toml",
         );
     }
-    if app.build.is_given() && options.is_simulation && !folder.exists() {
+    // Neither `commons test` nor the push of a file with mistakes runs the build.
+    if app.build.is_given() && (options.is_simulation || !project.mistakes.is_empty()) && !folder.exists() {
         return Ok(Content::Unbuilt);
     }
     if !folder.is_dir() {

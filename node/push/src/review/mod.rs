@@ -4,11 +4,11 @@
 pub mod adoption;
 pub mod backlog;
 mod drops;
-mod fills;
 mod outdated;
 pub mod pinned;
 pub mod push;
 pub mod removed_fields;
+mod results;
 pub mod rollback;
 mod survey;
 mod tested;

@@ -62,8 +62,8 @@ pub fn objections(api: &Reader, steps: &[Step], migrations: &[Migration]) -> Vec
 }
 
 fn changes_of_fields(steps: &[Step], migrations: &[Migration]) -> Vec<String> {
-    let in_place = migrations.iter().filter_map(Migration::converter).filter(|converter| converter.holds());
-    let mut changes = Vec::from_iter(in_place.map(|converter| format!("converts {}", converter.table)));
+    let converters = migrations.iter().filter_map(Migration::converter);
+    let mut changes = Vec::from_iter(converters.map(|converter| format!("converts {}", converter.table)));
     for Step { entry, .. } in steps.iter().filter(|step| step.sets(Kind::Database)) {
         changes.extend(entry.drops().map(|(table, field)| format!("drops {field} of {}", entry.table_name(table))));
         for (table, new) in entry.canonical.database().tables.iter() {

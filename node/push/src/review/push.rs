@@ -1,15 +1,16 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{adoption, drops, fills, outdated, pinned, survey};
+use super::{adoption, drops, outdated, pinned, results, survey};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
 use crate::model::step::{Action, Step};
+use crate::plan::triggers;
 use crate::report::Report;
 use std::collections::BTreeMap;
 
-/// Returns how the push could lose values, or give new code records that it would misread.
+/// Returns how the push could lose values, do work twice, or give new code records that it would misread.
 pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     let of_step = |Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
         Kind::Database => drops::objections(api, entry, migrations)
@@ -17,12 +18,13 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
             .chain(adoption::reopened_rules(entry))
             .chain(adoption::tested_fields(entry))
             .chain(adoption::misfits(api, entry, entry.old(), migrations))
-            .chain(fills::objections(entry, migrations))
+            .chain(results::objection(api, entry, migrations))
             .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
         _ => vec![],
     };
     let mut found: Vec<String> = steps.iter().flat_map(of_step).collect();
+    found.extend(triggers::objections(steps));
     let readers = outdated::readers(api, report, steps, migrations);
     let pinned = pinned::objections(api, steps, migrations);
     // The work that waits for a held table cannot finish before this push does.
@@ -43,9 +45,8 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
 
 /// Prints what a push would do, and what it would find in the real data.
 pub fn preview(api: &Reader, report: &Report, steps: Vec<Step>, migrations: &[Migration]) -> Result<()> {
-    report.warn_of_triggers(&steps);
     let mut samples = BTreeMap::new();
-    let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
+    let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action.is_removal());
     let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
     for mut step in data {
         if !step.inner.is_empty() {

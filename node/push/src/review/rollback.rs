@@ -11,7 +11,7 @@ use crate::model::file::dotted;
 use crate::model::kind::Kind;
 use crate::model::package::PROJECT;
 use crate::model::step::{Action, Entry, Plan, Step};
-use crate::plan::relax;
+use crate::plan::{relax, triggers};
 use crate::report::Report;
 
 pub fn objections(api: &Reader, report: &Report, plan: &Plan, earlier: &Earlier) -> Result<Vec<String>> {
@@ -35,6 +35,7 @@ pub fn changes_in_place(api: &Reader, project: &str, earlier: &Earlier) -> Resul
 
 fn of_steps(api: &Reader, report: &Report, steps: &[Step], earlier: &Earlier) -> Result<Vec<String>> {
     let mut found = outdated::readers(api, report, steps, &[]);
+    found.extend(triggers::objections(steps));
     for Step { entry, inner, .. } in steps.iter().filter(|step| step.action == Action::Update) {
         if let Some(earlier) = earlier.inside(entry) {
             let (path, inside) = (dotted(&entry.path), api.inside(&entry.name[0]));

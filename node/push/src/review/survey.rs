@@ -34,6 +34,8 @@ pub struct Survey {
     /// The number of records that do not fit, by table.
     pub misfit_counts: BTreeMap<String, u64>,
     pub duplicates: Vec<String>,
+    /// The records in which a field that a conversion sets would not fit, or is not declared.
+    pub bad_results: Vec<String>,
     /// The conversions that would fail.
     pub failures: Vec<String>,
     pub remarks: Vec<String>,
@@ -74,7 +76,7 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
             })?;
             surveyor.tallies.entry(table.clone()).or_default().references.push((field.clone(), to));
         }
-        fetch::tables::export(api, name, &table, |records| surveyor.add(&table, records, 0))?;
+        fetch::tables::export(api, name, &table, |records| surveyor.add(&table, records, 0, false))?;
     }
     let mut survey = surveyor.finish();
     if !survey.misfits.is_empty() || !survey.duplicates.is_empty() {
@@ -125,6 +127,8 @@ struct TriedRecords {
     undeclared: Vec<String>,
     /// For each record, its keys by the names of the unique indexes.
     keys: Vec<Map<String>>,
+    /// For each record, what is wrong with each top-level field.
+    bad_fields: Vec<Map<String>>,
 }
 
 fn hash(value: impl std::hash::Hash) -> u64 {
@@ -164,6 +168,7 @@ struct Tally {
     references: Vec<(String, String)>,
     misfits: Finding,
     undeclared: Finding,
+    bad_results: Finding,
     /// For each unique index, the id of the first record with each key, and the later records.
     indexes: BTreeMap<String, (HashMap<u64, String>, Finding)>,
 }
@@ -221,8 +226,14 @@ impl<'a> Surveyor<'a> {
         reply.and_then(|reply| (endpoint.response_to_json)(&reply)).map_err(failure).and_then(decode)
     }
 
-    /// Takes records through the stages from `first` on, and counts what is wrong with them then.
-    fn add(&mut self, table: &str, mut records: Vec<Value>, first: usize) -> Result<()> {
+    /// Takes records through the stages from `first` on, and counts what is wrong with them then. With `are_new`, a
+    /// conversion has created them.
+    fn add(&mut self, table: &str, mut records: Vec<Value>, first: usize, are_new: bool) -> Result<()> {
+        let is_converted = self.stages[first..].iter().any(|stage| stage.table == table);
+        let unconverted = match is_converted && !are_new {
+            true => self.try_records(AFTER, table, TryRecords { records: &records, ..TryRecords::default() })?.records,
+            false => vec![],
+        };
         for at in first..self.stages.len() {
             if self.stages[at].table == table {
                 let skipped = self.stages[at].skipped.min(records.len());
@@ -242,6 +253,13 @@ impl<'a> Surveyor<'a> {
         let tally = self.tallies.entry(table.into()).or_default();
         for (record, fields) in tried.records.iter().zip(&tried.undeclared).filter(|(_, fields)| !fields.is_empty()) {
             tally.undeclared.add(|| format!("{} ({fields})", id_of(record)));
+        }
+        for (at, (record, bad)) in tried.records.iter().zip(&tried.bad_fields).enumerate() {
+            let is_set =
+                |field: &str| are_new || unconverted.get(at).is_some_and(|old| old.get(field) != record.get(field));
+            if let Some((_, problem)) = bad.iter().find(|(field, _)| is_set(field)) {
+                tally.bad_results.add(|| format!("{} ({problem})", id_of(record)));
+            }
         }
         for ((record, problem), keys) in tried.records.iter().zip(&tried.problems).zip(&tried.keys) {
             let id = id_of(record);
@@ -289,7 +307,7 @@ impl<'a> Surveyor<'a> {
         for (to, records) in puts {
             let request = TryRecords { records: &records, are_new: true, ..TryRecords::default() };
             let created = self.try_records(&during, &to, request)?;
-            self.add(&to, created.records, at + 1)?;
+            self.add(&to, created.records, at + 1, true)?;
         }
         Ok(after)
     }
@@ -304,7 +322,7 @@ impl<'a> Surveyor<'a> {
             let count = format!("{} would change", changed.records());
             survey.samples.insert(path.into(), [vec![count], changed.examples].concat());
         }
-        for (table, Tally { misfits, undeclared, indexes, .. }) in self.tallies {
+        for (table, Tally { misfits, undeclared, bad_results, indexes, .. }) in self.tallies {
             let line = |found: &Finding, what: &str| {
                 let line =
                     format!("{}{} would {what}, such as {}", place(&table), found.records(), found.examples.join(", "));
@@ -312,6 +330,7 @@ impl<'a> Surveyor<'a> {
             };
             survey.misfit_counts.insert(table.clone(), misfits.count as u64);
             survey.misfits.extend(line(&misfits, "not fit"));
+            survey.bad_results.extend(line(&bad_results, "get a value from a migration that the schema forbids"));
             survey.remarks.extend(line(&undeclared, "keep fields that can no longer be set or queried"));
             for (index, (_, duplicates)) in indexes {
                 survey.duplicates.extend(line(&duplicates, &format!("block the unique index {index}")));

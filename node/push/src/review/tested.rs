@@ -16,7 +16,7 @@ pub fn by_any_rule(database: &Database, table: &str, field: &str) -> bool {
 }
 
 /// Returns whether a lookup or one of `rules` may test a field of `table`. Each rule comes after the name of its table.
-pub fn by_rules<'a>(
+fn by_rules<'a>(
     database: &'a Database,
     rules: impl IntoIterator<Item = (&'a str, &'a str)>,
     table: &str,
@@ -34,4 +34,28 @@ pub fn by_rules<'a>(
             _ => reaches_table,
         })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::Document;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_test_of_the_tables_own_field_counts() {
+        for (own, other, lookup, expected) in [
+            ("user == $user", "true", "other.id", true),
+            ("owner == $user", "true", "other.id", false),
+            ("true", "user == $user", "other.user where user == $user", false),
+            ("true", "item.user == $user", "other.id", true),
+            ("true", "item.`user` == $user", "other.id", true),
+            ("true", "any(Items.other, user == $user)", "other.id", true),
+            ("true", "true", "items.id where user == $user", true),
+        ] {
+            let tables = json!({"items": {"rules": {"read": own}}, "other": {"rules": {"read": other}}});
+            let database = Database::parse(json!({"tables": tables, "lookups": {"mine": lookup}}));
+            assert_eq!(by_any_rule(&database, "items", "user"), expected, "{own}; {other}; {lookup}");
+        }
+    }
 }

@@ -40,19 +40,17 @@ fn objection(api: &Reader, report: &Report, code: &Entry) -> Result<Option<Strin
                 code.kind.id()
             )));
         }
+        if !added.is_in_events && has_older_dead_letter(api, code, since) {
+            return Ok(Some(format!(
+                "{change}, but a dead letter may lack it. Replay or delete its dead letters first"
+            )));
+        }
+        if let Some(id) = older_run(api, code, RunStatus::Failed, since)? {
+            return Ok(Some(format!("{change}, but its failed run {id} may lack it. Retry or cancel that run first")));
+        }
         if let Some(id) = older_run(api, code, RunStatus::Running, since)? {
             report.warn(&format!(
                 "{} {change}, so its run {id} may misread records if it is upgraded",
-                dotted(&code.path)
-            ));
-        }
-        if !added.is_in_events && has_older_dead_letter(api, code, since) {
-            report
-                .warn(&format!("{} {change}, so a replay of its dead letters may misread records", dotted(&code.path)));
-        }
-        if let Some(id) = older_run(api, code, RunStatus::Failed, since)? {
-            report.warn(&format!(
-                "{} {change}, so a retry of its failed run {id} may misread records",
                 dotted(&code.path)
             ));
         }

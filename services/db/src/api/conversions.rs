@@ -22,14 +22,16 @@ pub enum ConversionStep {
     Begin,
     /// Notes that the new code is live. Deployed code that was running before then has two more seconds to write.
     Switch,
-    /// Stops following other writes, and ends the conversion if no record is left.
+    /// Holds back other writes, and ends the conversion if no record is left.
     Finish,
     /// Opens the table again, and leaves its records as they are.
     Cancel,
-    /// Makes a finished conversion that fills fields follow writes again, because the old code is coming back.
+    /// Makes a conversion that fills fields follow writes again, even a finished one, because the old code is coming back.
     Reopen,
     /// Makes `release` the oldest one of its project that may write to the table.
     Admit,
+    /// Like `reopen`, but other writes get `migrating` until the conversion ends or is reopened.
+    Hold,
 }
 
 api_types! {

@@ -79,8 +79,8 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
     let sign_up = json!({"email": "ann@example.com", "password": "correct horse battery"});
     let ann = with_token(&visitor.call("/v1/user/SignUp", &sign_up).await?.done()?["access_token"]);
     for (caller, path, key, expected) in [
-        (&visitor, "desk-api/Count", KEY, "hello nobody 2"),
-        (&visitor, "desk-api/Count", KEY, "hello nobody 2"),
+        (&visitor, "desk-api/Count", KEY, "hello nobody 1"),
+        (&visitor, "desk-api/Count", KEY, "hello nobody 1"),
         (&visitor, "desk-api/Count", "", "hello nobody 3"),
         (&visitor, "desk-api/Count", "one", "guessable_key"),
         (&ann, "desk-api/Count", KEY, "hello ann@example.com 4"),
@@ -93,7 +93,7 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
     }
     write(&desk, &PROJECT.replace("visitors = true", "visitors = true\nerrors.full = 409"))?;
     desk.done("push")?;
-    assert_eq!(result(&visitor, "desk-api/Count", KEY, json!({})).await?, "hello nobody 2", "a retry after a push");
+    assert_eq!(result(&visitor, "desk-api/Count", KEY, json!({})).await?, "hello nobody 1", "a retry after a push");
 
     // The function stays closed even if its settings open it.
     desk.call("function.Update", json!({"name": FUNCTION, "private": false, "end_users": true})).await?;
@@ -138,14 +138,12 @@ async fn a_projects_endpoints_are_pushed_pulled_renamed_and_rolled_back() -> Res
     assert_has(&other.refused("push")?, &["desk-api belongs to a project's endpoints"]);
 
     write(&desk, &PROJECT.replace("desk-api", "help-api"))?;
-    assert_has(&desk.done("push")?, &["create api.help-api", "keep api.desk-api"]);
-    assert_eq!(count(&desk, "desk-api").await?, "hello nobody 1");
-    assert_has(&desk.done("push --prune")?, &["remove api.desk-api", "remove functions.commons-api-desk-api"]);
+    assert_has(&desk.done("push")?, &["create api.help-api", "remove api.desk-api"]);
     assert_eq!(count(&desk, "desk-api").await?, "no_such_service");
-    assert_eq!(count(&desk, "help-api").await?, "hello nobody 2");
-    assert_eq!(count(&desk, "other-api").await?, "welcome nobody 3");
+    assert_eq!(count(&desk, "help-api").await?, "hello nobody 1");
+    assert_eq!(count(&desk, "other-api").await?, "welcome nobody 2");
     desk.done("rollback")?;
-    assert_has(&count(&desk, "desk-api").await?, &["nobody 4"]);
+    assert_has(&count(&desk, "desk-api").await?, &["nobody 3"]);
     node.check_no_panic()
 }
 

@@ -92,8 +92,7 @@ async fn an_installation_is_upgraded_rolled_back_removed_and_erased() -> Result<
     assert_first().await?;
 
     host.write("commons.toml", "name = 'host'\n[services.a-two]")?;
-    assert_has(&host.done("push")?, &["keep services.a-one"]);
-    host.done("push --prune")?;
+    assert_has(&host.done("push")?, &["remove services.a-one"]);
     assert_eq!(status(&host, "a-one/About").await?, 404);
     host.done("rollback")?;
     assert_first().await?;
@@ -275,7 +274,7 @@ async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one(
 async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_table_gets_none() -> Result<()> {
     let node = node().await?;
     let (host, table) = (host(&node, "warned").await?, "[databases.main.tables.t]\ntopic = 't'\n");
-    let function = "[functions.caller]\nfile = 'f.js'\nscopes = ['a-one', 'a-onee:read']\n";
+    let function = "[functions.caller]\nprivate = true\nfile = 'f.js'\nscopes = ['a-one', 'a-onee:read']\n";
     host.write("commons.toml", format!("name = 'host'\n{table}{function}"))?;
     host.write("f.js", "export default () => ({})")?;
     let file = format!("[service]\nmain = 'api.js'\n[endpoints.Go]\n{table}");

@@ -222,8 +222,12 @@ async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_no
     let wanted = "backfill.status = 'open'\nindexes = [{ fields = ['size'], unique = true }]\n\
         schema = { required = ['size', 'status'], properties.price.maximum = 3 }";
     project.write("commons.toml", format!("{FILE}{wanted}"))?;
-    let found =
-        ["stays online", "1: {} -> {size: 1}", "2 records would not fit", "index size, such as 5 (the same as 1)"];
+    let found = [
+        "get 503 during the switch",
+        "1: {} -> {size: 1}",
+        "2 records would not fit",
+        "index size, such as 5 (the same as 1)",
+    ];
     for (body, parts) in [
         ("return { size: record.price % 4 }", &found[..]),
         ("try { record.size } catch {}", &["declares fills, but reads size"][..]),
@@ -238,10 +242,36 @@ async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_no
 }
 
 #[tokio::test]
+async fn a_migration_cannot_store_what_the_schema_forbids() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "checked", 2).await?;
+    let schema = "schema.properties = { price.minimum = 1, size.enum = ['s'], look.properties.colour = {} }";
+    project.write("commons.toml", format!("{FILE}{schema}"))?;
+    let before = records(&project, "shop/items").await?;
+    for (fills, body, field) in [
+        ("", "return { look: { color: 'red' } }", "look.color"),
+        ("'look'", "return { look: { color: 'red' } }", "look.color"),
+        ("'weight'", "return { weight: 1 }", "weight"),
+        ("'size'", "return { size: 'xl' }", "size"),
+        ("", "record.price -= 1", "price"),
+    ] {
+        project.write("migrations/1-look.js", conversion(fills, body))?;
+        assert_has(&project.refused("push")?, &["that the schema forbids", &format!("1 ({field}: "), "Nothing was"]);
+    }
+    assert_eq!(records(&project, "shop/items").await?, before);
+    // Only the result of the last conversion must fit.
+    project.write("migrations/2-back.js", conversion("", "record.price += 2"))?;
+    project.done("push")?;
+    assert_eq!(sum(&project).await?, Some(5.0));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn code_that_was_running_before_the_switch_cannot_write_an_old_value_after_it() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "overtaken", 1).await?;
-    project.write("commons.toml", format!("{FILE}[functions.slow]\nfile = 'slow.js'\nscopes = ['db']"))?;
+    project
+        .write("commons.toml", format!("{FILE}[functions.slow]\nprivate = false\nfile = 'slow.js'\nscopes = ['db']"))?;
     let slow = "export default async () => {
         const write = (record) => commons.call('db', 'Update', { table: 'shop/items', id: '1', record });
         await write({ begun: true });
@@ -290,7 +320,7 @@ async fn a_script_that_reads_and_writes_resumes_exactly_after_an_exception_and_a
 async fn retries_read_the_converted_records_and_steps_wait_for_a_held_table() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "retried", 3).await?;
-    let code = "[functions.double]\nfile = 'f.js'\nscopes = ['db']\n[workflows.order]\nfile = 'w.js'\nscopes = ['db']";
+    let code = "[functions.double]\nprivate = true\nfile = 'f.js'\nscopes = ['db']\n[workflows.order]\nfile = 'w.js'\nscopes = ['db']";
     project.write("commons.toml", format!("{FILE}{code}"))?;
     let double =
         "const db = (endpoint, table, rest) => commons.call('db', endpoint, { table: `shop/${table}`, ...rest });
@@ -397,7 +427,8 @@ async fn a_table_that_waits_for_a_long_script_of_its_push_is_not_reported_as_int
 async fn a_retry_cannot_save_a_record_that_was_returned_before_a_migration() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "returned").await?;
-    project.write("commons.toml", format!("{FILE}[functions.double]\nfile = 'f.js'\nscopes = ['db']"))?;
+    project
+        .write("commons.toml", format!("{FILE}[functions.double]\nprivate = true\nfile = 'f.js'\nscopes = ['db']"))?;
     let code = "export default async ({ body: { table } }) => {
         const { id, record } = await commons.call('db', 'Create', { table, record: { price: 1 }, returning: true });
         const { count } = await commons.call('db', 'Count', { table: 'shop/items', query: 'price == 100' });

@@ -54,7 +54,7 @@ async fn a_misspelt_field_is_refused_in_a_rule_and_in_a_query() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "typos").await?;
     let set = |field: &str| {
-        let function = "[functions.read]\nfile = \"read.js\"\nscopes = [\"db\"]";
+        let function = "[functions.read]\nprivate = true\nfile = \"read.js\"\nscopes = [\"db\"]";
         let table = format!(
             "schema = {{ properties.title = {{}}, additionalProperties = false }}\nrules.read = \"{field} == 1\""
         );

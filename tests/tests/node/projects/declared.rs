@@ -283,7 +283,7 @@ async fn a_push_warns_of_dead_letters_that_lack_a_filled_field() -> Result<()> {
     project.write("migrations/1.js", fill)?;
     project.done("push")?;
     project.write("f.js", "export default ({ body }) => ({ value: body.record.fee })")?;
-    assert_has(&project.run("push")?.err, &["a replay of its dead letters may misread records", "made 1 change"]);
+    assert_has(&project.refused("push")?, &["a dead letter may lack it", "pass --force"]);
     node.check_no_panic()
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tests::wait;
 
 const SHOP: &str = "name = 'shop'
-functions.price = { file = 'price.js', scopes = ['db'] }
+functions.price = { file = 'price.js', scopes = ['db'], private = true }
 apps.site = { folder = 'site', publishable = ['db'] }
 [databases.shop.tables.items]
 schema.properties = { price = {}, sold.format = 'date-time' }
@@ -37,7 +37,7 @@ impl Project {
 async fn a_rollback_admits_the_code_that_a_conversion_has_replaced_under_another_name() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "shop").await?;
-    let file = "functions.euros = { file = 'a.js', scopes = ['db'] }\n[databases.shop.tables.items]";
+    let file = "functions.euros = { file = 'a.js', scopes = ['db'], private = true }\n[databases.shop.tables.items]";
     project.write("a.js", "export default () => commons.db.create({ table: 'shop/items', record: { price: 1 } })")?;
     project.write("commons.toml", file)?;
     project.done("push")?;
@@ -107,26 +107,46 @@ async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted()
 }
 
 #[tokio::test]
-async fn a_filled_field_that_a_read_rule_uses_must_be_required() -> Result<()> {
+async fn a_filled_table_refuses_the_writes_of_the_earlier_release() -> Result<()> {
     let node = node().await?;
     let project = Project::shop(&node).await?;
-    project.write_shop("rules.create = 'true'")?;
+    let write_as = async |release: &str| {
+        let request = json!({"table": "shop/items", "id": "tea", "record": {"price": 9}});
+        let headers = [("Commons-Release", release)];
+        let reply = project.http.send("POST", "/v1/db/Update", &headers, request.to_string().as_bytes()).await?;
+        anyhow::Ok(reply.json()?["reason"].take())
+    };
+    let fill =
+        "export const table = 'shop/items', fills = ['cents'], convert = ({ price }) => ({ cents: price * 100 })";
+    project.write("migrations/1-cents.js", fill)?;
+    project.write_shop("schema.required = ['cents']")?;
+    assert_has(&project.done("push")?, &["renew functions.price"]);
+    assert_has(&node.caller().get("/apps/site/commons.js").await?.text(), &["shop/2"]);
+    assert_eq!(write_as("shop/0").await?, "outdated_release");
+    assert_eq!(project.tea().await?["cents"], 300);
+
+    project.done("rollback")?;
+    assert_eq!(write_as("shop/0").await?, Value::Null);
     project.done("push")?;
-    let fill = "export const table = 'shop/items', fills = ['tier'], convert = ({ price }) => ({ tier: price })";
-    project.write("migrations/0001-tier.js", fill)?;
-    let rules = "rules = { read = 'tier != 3', create = 'true' }\n";
-    for schema in ["properties.tier = {}", "required = ['tier']\nschema.properties.tier.default = 1"] {
-        let file = SHOP
-            .replace("schema.properties = { price = {}, sold.format = 'date-time' }", "schema.properties.price = {}");
-        project.write("commons.toml", format!("{file}{rules}schema.{schema}"))?;
-        assert_has(&project.refused("push")?, &["without tier, which a read rule uses", "Nothing was changed"]);
+    assert_eq!(project.tea().await?["cents"], 900);
+    assert_eq!([write_as("shop/0").await?, write_as("shop/2").await?], [json!("outdated_release"), Value::Null]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_that_brings_back_access_needs_force_outside_git() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "shop").await?;
+    let write =
+        |rule: &str| project.write("commons.toml", format!("[databases.app.tables.notes]\nrules.read = '{rule}'"));
+    for rule in ["true", "owner == $user"] {
+        write(rule)?;
+        project.done("push")?;
     }
-    project.write_shop(&format!("{rules}fields.tier = 'server'"))?;
-    assert_has(&project.refused("push")?, &["Give tier a default that keeps the record private"]);
-    project.write_shop(&format!("{rules}schema.required = ['tier']"))?;
-    project.done("push")?;
-    assert_eq!(project.tea().await?["tier"], 3);
-    Ok(())
+    write("true")?;
+    assert_has(&project.refused("push")?, &["would bring back earlier access", "pass --force"]);
+    project.done("push --force")?;
+    node.check_no_panic()
 }
 
 #[tokio::test]
@@ -193,6 +213,11 @@ async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<
     copy.done("pull")?;
     assert_eq!(copy.done("push")?, "");
     assert_eq!(status("job").await?, 200);
+
+    for keys in ["scopes = ['wallet:Credit']", "env.KEY = 'secret:key'"] {
+        write(keys)?;
+        assert_has(&project.refused("push --force")?, &["say who may call it"]);
+    }
 
     let script = Project { folder: project.folder.join("job.js"), ..project.clone() };
     for (name, flag, expected) in [("closed", "", 404), ("open", " --public", 200)] {

@@ -17,6 +17,7 @@ mod safety;
 mod sign_in;
 mod trigger_loops;
 mod triggers;
+mod unlisted;
 mod vectors;
 mod workflows;
 

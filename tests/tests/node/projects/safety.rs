@@ -14,9 +14,11 @@ file = "broken.js"
 [functions.greedy]
 file = "fine.js"
 scopes = ["walet"]
+private = true
 [functions.keyless]
 file = "fine.js"
 env.KEY = "secret:missing"
+private = true
 [providers.github]
 client_id = "a"
 client_secret = "hunter2"
@@ -39,11 +41,11 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
     project.write("migrations/1-typo.js", "export function migrat() {}")?;
     let errors = project.refused("push")?;
     let lines =
-        ["4: databases", "7: schedules", "8: functions.broken", "12: functions", "15: functions", "18: providers"];
+        ["4: databases", "7: schedules", "8: functions.broken", "12: functions", "16: functions", "20: providers"];
     assert_has(&errors, &lines.map(|line| format!("commons.toml:{line}")).each_ref().map(String::as_str));
     assert_has(
         &errors,
-        &["toml:22: files", "toml:23: apps.empty", "1-typo.js: ", "9 mistakes, so nothing was changed"],
+        &["toml:24: files", "toml:25: apps.empty", "1-typo.js: ", "9 mistakes, so nothing was changed"],
     );
     assert!(!errors.contains("hunter2"), "{errors}");
 
@@ -54,6 +56,10 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
         whole.write("app.toml", manifest)?;
         assert_has(&whole.refused("push")?, &["would publish the whole project"]);
     }
+
+    // The build has not run, so its missing folder is no further mistake.
+    whole.write("commons.toml", "[apps.site]\nfolder = 'dist'\nbuild = 'true'\n[functions.f]\nfil = 'f.js'")?;
+    assert!(!whole.refused("push")?.contains("not a folder"));
 
     // If the token's scopes allow only the first of two changes, the push makes neither.
     let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
@@ -90,7 +96,7 @@ callback = "http://127.0.0.1:9/"
 "#;
 
 #[tokio::test]
-async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_not_push() -> Result<()> {
+async fn deletion_needs_prune_and_spares_data_and_entries_that_the_project_did_not_push() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "pruned").await?;
     let other = project.with_folder("other");
@@ -120,10 +126,11 @@ async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_no
     let pushed = project.done("push")?;
     assert_has(
         &pushed,
-        &["tables.tasks.rules.delete: removed", "the index title of tables.tasks is not", "keep functions.mine"],
+        &["tables.tasks.rules.delete: removed", "the index title of tables.tasks is not", "stop functions.mine"],
     );
-    // Rules for files hold no data, so they end without `--prune`.
-    assert!(pushed.contains("remove files") && pushed.matches("remove ").count() == 1, "{pushed}");
+    // Rules for files and mails hold no data, so they end without `--prune`.
+    assert_has(&pushed, &["remove files", "remove mail.verification"]);
+    assert_eq!(pushed.matches("remove ").count(), 2, "{pushed}");
     let tasks = json!({ "rules": { "read": "true" }, "indexes": [{ "fields": ["title"], "unique": true }] });
     let described = project.call("db.DescribeDatabase", json!({ "database": "app" })).await?;
     assert_eq!(described["tables"], json!({ "tasks": tasks, "old": {} }));

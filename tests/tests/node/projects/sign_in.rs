@@ -38,13 +38,9 @@ async fn a_project_with_users_keeps_the_options_that_were_set_by_hand() -> Resul
     project.write("site/index.html", "hello")?;
     project.call("user.SetSignInOptions", json!({"options": {"guests": true}})).await?;
     let listed = "[sign_in]\nguests = true\ngrowing_waits = false\nmax_session_seconds = 3600";
-    for (more, command, expected) in [
-        ("", "push --prune", true),
-        (listed, "push", true),
-        ("", "push", true),
-        ("", "push --prune", false),
-        ("", "rollback", true),
-    ] {
+    for (more, command, expected) in
+        [("", "push --prune", true), (listed, "push", true), ("", "push", false), ("", "rollback", true)]
+    {
         project.write("commons.toml", format!("{SITE}{more}"))?;
         project.done(command)?;
         assert_eq!(project.admits_guests().await?, expected, "{more} {command}");

@@ -12,10 +12,21 @@ const CODE: &str = "export default { async fetch(request, env) {
 
 impl Project {
     fn push_consumer(&self, name: &str, keys: &str) -> Result<String> {
+        self.write_consumer(name, keys)?;
+        self.done("push --prune")
+    }
+
+    /// Pushes a consumer in place of one that has another group.
+    fn force_consumer(&self, name: &str, keys: &str) -> Result<String> {
+        self.write_consumer(name, keys)?;
+        assert_has(&self.refused("push")?, &["Events during the switch can reach both", "Nothing was changed"]);
+        self.done("push --prune --force")
+    }
+
+    fn write_consumer(&self, name: &str, keys: &str) -> Result<()> {
         self.write("f.js", CODE)?;
         let entry = format!("[functions.{name}]\nfile = 'f.js'\ntopic = 'orders'\nscopes = ['wallet']\n{keys}");
-        self.write("commons.toml", entry)?;
-        self.done("push --prune")
+        self.write("commons.toml", entry)
     }
 
     /// Publishes an event. All have the same key, so one that fails holds back the later ones.
@@ -65,6 +76,23 @@ async fn a_renamed_consumer_keeps_its_group_and_replays_its_dead_letters_without
 }
 
 #[tokio::test]
+async fn a_consumer_that_is_renamed_without_prune_does_no_work_twice() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "once").await?;
+    project.push_consumer("pay", "")?;
+    project.write_consumer("charge", "group = 'pay'")?;
+    assert_has(&project.done("push")?, &["create functions.charge", "stop functions.pay"]);
+    for (amount, balance) in [(1, "1"), (10, "11")] {
+        project.order(amount).await?;
+        project.reaches(balance, 0).await?;
+    }
+    project.done("rollback")?;
+    project.order(100).await?;
+    project.reaches("111", 0).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it_stopped() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "pruned").await?;
@@ -72,7 +100,7 @@ async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it
     project.order(1).await?;
     project.order(10).await?;
     project.reaches("1", 0).await?;
-    project.push_consumer("charge", "")?;
+    project.force_consumer("charge", "")?;
     project.reaches("1", 2).await?;
     project.dead_letters("charge --from pay --replay")?;
     project.reaches("11", 0).await?;
@@ -91,7 +119,7 @@ async fn a_consumer_that_returns_with_its_group_skips_what_its_replacement_has_h
     for way in ["rollback", "push"] {
         let project = Project::new(&node, way).await?;
         project.push_consumer("charge", "group = 'pay'")?;
-        project.push_consumer("bill", "")?;
+        project.force_consumer("bill", "")?;
         project.order(1).await?;
         project.reaches("1", 0).await?;
         wait::until("the event to be finished", Duration::from_secs(60), || async {
@@ -99,8 +127,8 @@ async fn a_consumer_that_returns_with_its_group_skips_what_its_replacement_has_h
         })
         .await?;
         match way {
-            "push" => project.push_consumer("charge", "group = 'pay'")?,
-            _ => project.done("rollback")?,
+            "push" => project.force_consumer("charge", "group = 'pay'")?,
+            _ => project.done("rollback --force")?,
         };
         project.order(10).await?;
         project.reaches("11", 0).await?;

@@ -59,18 +59,19 @@ async fn a_new_consumer_is_deployed_first_and_a_rollback_stops_it_even_if_it_has
     project.write("commons.toml", format!("{function}topic = 'visits'"))?;
     project.done("push")?;
     project.write("commons.toml", format!("{function}{FILE}topic = 'visits'\nenv.MODE = 'live'"))?;
-    let pushed = project.run("push")?;
+    assert_has(&project.refused("push")?, &["workflows.greet does not continue where functions.visit stops"]);
+    let pushed = project.run("push --force")?;
     assert!(pushed.out.starts_with("create  workflows.greet"), "{pushed:?}");
-    assert_has(&pushed.err, &["workflows.greet does not continue where functions.visit stops"]);
     project.call("workflow.Start", json!({"name": "greet", "id": "a", "input": {"name": "Ada"}})).await?;
 
     let deployed = async || {
         let reply = project.call("workflow.Describe", json!({"name": "greet"})).await?;
         anyhow::Ok(json!([reply["workflow"]["topic"], reply["env_vars"]["MODE"]]))
     };
-    assert_has(&project.run("rollback")?.err, &["stays for its unfinished runs", "at the end of the topic visits"]);
+    assert_has(&project.refused("rollback")?, &["at the end of the topic visits"]);
+    assert_has(&project.done("rollback --force")?, &["stop workflows.greet", "it has unfinished runs"]);
     assert_eq!(deployed().await?, json!(["", "live"]));
-    project.done("push")?;
+    project.done("push --force")?;
     assert_eq!(deployed().await?, json!(["visits", "live"]));
     node.check_no_panic()
 }

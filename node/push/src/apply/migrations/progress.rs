@@ -40,7 +40,11 @@ pub fn record(api: &Writer, database: &str, note: &Progress) -> Result<()> {
 }
 
 /// Makes the fills among these migrations pending again, so that the next push converts what the old code has written.
-pub fn reopen(api: &Writer, project: &str, names: &[String]) -> Result<()> {
+/// The `step` is `Hold` while the old code comes back, and `Reopen` once it serves alone.
+pub fn reopen(api: &Writer, project: &str, names: &[String], step: ConvertStep) -> Result<()> {
+    if names.is_empty() {
+        return Ok(());
+    }
     let notes = stored::notes::<Progress>(api)?;
     // Each goes in front of those that are running.
     for name in names.iter().rev() {
@@ -52,7 +56,7 @@ pub fn reopen(api: &Writer, project: &str, names: &[String]) -> Result<()> {
                 let has_begun = note.has_begun && conversions::status(api, note.address())?.is_some_and(is_known);
                 store::note(api, &Progress { is_done: false, has_begun, ..note.clone() })?;
             }
-            api.write_if_found(db::CONVERT, Convert::step(note.address(), ConvertStep::Reopen))?;
+            api.write_if_found(db::CONVERT, Convert::step(note.address(), step))?;
         }
     }
     Ok(())

@@ -1,5 +1,5 @@
 //! Runs the migrations of one push. A conversion stays open until the code has been switched, because it must hold back
-//! or follow the writes of the old code.
+//! the writes of the old code. A fill follows them instead until the switch begins.
 
 use super::conversion::Conversion;
 use super::heartbeat::Heartbeat;
@@ -16,7 +16,7 @@ use crate::report::Report;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long conversions stay open after the switch. Nodes let old invocations write for two seconds, and the third is
+/// How long tables stay held after the switch. Nodes let old invocations send writes for two seconds, and the third is
 /// for those writes to arrive.
 const GRACE: Duration = Duration::from_secs(3);
 
@@ -88,15 +88,25 @@ impl<'a> Runner<'a> {
         self.open.iter().try_for_each(|open| named(open, open.catch_up(self.api, self.report)))
     }
 
-    /// Waits for the last writes of the old code, and converts them. The new code must be live.
+    /// Closes the filled tables to other writes, and converts the last of those. New code then never meets a record that
+    /// lacks a filled field.
+    pub fn hold(&mut self) -> Result<()> {
+        self.catch_up()?;
+        for open in self.open.iter().filter(|open| !open.converter.holds()) {
+            open.step(self.api, ConvertStep::Hold)?;
+            self.heartbeats.extend(Heartbeat::start(self.api, open.migration.progress.address()));
+        }
+        self.catch_up()
+    }
+
+    /// Waits until the old code can no longer write. The new code must be live.
     pub fn settle(&self) -> Result<()> {
         if !self.open.is_empty() && !self.api.is_simulation() {
             self.open.iter().try_for_each(|open| open.step(self.api, ConvertStep::Switch).map(drop))?;
-            self.catch_up()?;
             // tidy: sleep because the old code gets this long to end.
             std::thread::sleep(GRACE);
         }
-        self.open.iter().filter(|open| !open.converter.holds()).try_for_each(|open| self.end(open))
+        Ok(())
     }
 
     /// Opens the held tables, and records that the conversions have run.
@@ -116,14 +126,10 @@ impl<'a> Runner<'a> {
     }
 
     fn end(&self, open: &Conversion) -> Result<()> {
-        // The first attempt stops the queue from growing.
-        for _ in 0..2 {
-            if open.step(self.api, ConvertStep::Finish)?.state == ConversionState::Finished {
-                return Ok(());
-            }
-            named(open, open.catch_up(self.api, self.report))?;
+        match open.step(self.api, ConvertStep::Finish)?.state {
+            ConversionState::Finished => Ok(()),
+            _ => named(open, Err(Error::Run("an earlier migration of its table has not finished".into()))),
         }
-        named(open, Err(Error::Run("an earlier migration of its table has not finished".into())))
     }
 
     /// Opens the held tables after a failure, if the old release can go on. Otherwise it returns advice.
@@ -135,7 +141,12 @@ impl<'a> Runner<'a> {
         if !has_switched && !self.is_hold_relied_on && holding.iter().all(|open| open.is_new && is_untouched(open)) {
             holding.retain(|open| open.step(self.api, ConvertStep::Cancel).is_err());
         }
-        holding.retain(|open| !read(open).is_ok_and(|page| page.held == Some(false)));
+        let is_held = |open: &&Conversion| !read(open).is_ok_and(|page| page.held == Some(false));
+        // The return to the old release opens the filled tables. Without one, they stay held too.
+        if has_switched || holding.iter().any(is_held) {
+            holding = self.open.iter().collect();
+        }
+        holding.retain(is_held);
         let tables: BTreeSet<_> = holding.iter().map(|open| &open.converter.table).collect();
         (!tables.is_empty()).then(|| Vec::from_iter(tables.into_iter().map(|table| advice(self.api, table))).join("\n"))
     }
@@ -148,7 +159,7 @@ fn named(open: &Conversion, result: Result<()>) -> Result<()> {
 /// Says how to go on with a table that is held.
 fn advice(api: &Writer, table: &str) -> String {
     format!(
-        "{table} takes no writes, because a migration has begun to change its values in place. To finish, correct the \
+        "{table} takes no writes, because a migration has begun to change its values. To finish, correct the \
          cause and push again: no record is converted twice. To open the table as it is, run `{}`",
         cancel_command(&api.service("db"), table)
     )

@@ -56,7 +56,7 @@ pub fn admit_returning(api: &Writer, project: &str, steps: &[&Step]) -> Result<(
 /// Returns the generation of the last conversion of each table, up to the `newest` one.
 fn converted(api: &Writer, project: &str, newest: u64) -> Result<BTreeMap<String, u64>> {
     let mut notes = stored::notes::<Progress>(api)?;
-    notes.retain(|note| note.project == project && note.is_in_place && generation::after(&note.name) <= newest);
+    notes.retain(|note| note.project == project && note.begins_generation() && generation::after(&note.name) <= newest);
     let mut tables = BTreeMap::new();
     for Progress { table, name, .. } in notes {
         let last = tables.entry(table).or_default();

@@ -55,9 +55,7 @@ impl Rollout<'_> {
         let (path, inside) = (dotted(&step.entry.path), self.api.inside(&step.entry.name[0]));
         at(&path, installation::open(self.api, &mut step.entry, &step.declared))?;
         let mut inner = self.nested(&inside, &step.entry);
-        if !step.undone_migrations.is_empty() {
-            progress::reopen(&inside, PROJECT, &step.undone_migrations)?;
-        }
+        inner.undone_migrations.clone_from(&step.undone_migrations);
         let steps = std::mem::take(&mut step.inner);
         let mut switched = inner.run(steps, std::mem::take(&mut step.migrations), &[]);
         if !step.undone_migrations.is_empty() {
@@ -106,6 +104,7 @@ impl Rollout<'_> {
             earlier: self.earlier.inside(installation).cloned().unwrap_or_default(),
             runner: Runner::new(inside, self.report),
             generation: 0,
+            undone_migrations: vec![],
             stages: vec![],
             deferred: vec![],
             dropping: vec![],

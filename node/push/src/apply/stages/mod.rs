@@ -6,7 +6,7 @@
 //! | install | The [`installations`] get their new versions. | old |
 //! | migrate | Records | old |
 //! | check | Nothing. Unique indexes must be ready, values must fit their new types, and apps must pass their [`trial`]. | old |
-//! | switch | Rules, settings and then code, one entry at a time | either |
+//! | switch | Rules, settings and then code, one entry at a time. Migrated tables take no writes. | either |
 //! | tighten | Validation becomes that of the new release, and fields and entries are removed. | new |
 //!
 //! No progress is stored. Every stage starts from what the account has, so the next push finishes a killed one.
@@ -16,9 +16,10 @@ pub mod recovery;
 
 use super::lock::Lock;
 use super::migrations::runner::Runner;
-use super::migrations::writers;
+use super::migrations::{progress, writers};
 use super::{entries, reservations, store, tables, trial};
 use crate::api::calls::Writer;
+use crate::api::db::ConvertStep;
 use crate::error::{Error, Result};
 use crate::fetch::{self, stored, work};
 use crate::model::database::Database;
@@ -51,6 +52,8 @@ pub struct Rollout<'a> {
     runner: Runner<'a>,
     /// The generation of the code that a push deploys. It is 0 in a rollback, which refuses no further writers.
     generation: u64,
+    /// The migrations of the release that a rollback undoes.
+    pub undone_migrations: Vec<String>,
     /// The stages that have begun.
     stages: Vec<&'static str>,
     /// The steps that the last stage completes: databases and removals.
@@ -99,7 +102,24 @@ impl<'a> Rollout<'a> {
         release.time = format!("{:.0}", jiff::Timestamp::now());
         history.0.insert(0, release);
         let (runner, stages, deferred, dropping) = (Runner::new(api, report), vec![], vec![], vec![]);
-        Ok(Rollout { api, options, report, lock, history, earlier, runner, generation: 0, stages, deferred, dropping })
+        Ok(Rollout {
+            api,
+            options,
+            report,
+            lock,
+            history,
+            earlier,
+            runner,
+            generation: 0,
+            undone_migrations: vec![],
+            stages,
+            deferred,
+            dropping,
+        })
+    }
+
+    pub fn number(&self) -> u64 {
+        self.history.0[0].number
     }
 
     /// Takes steps through every stage but the last. A second call adds those that needed the address of a new app.
@@ -118,8 +138,7 @@ impl<'a> Rollout<'a> {
 
     fn run(&mut self, steps: Vec<Step>, migrations: Vec<Migration>, tried: &[Entry]) -> Result<()> {
         let is_first_call = self.stages.is_empty();
-        self.report.warn_of_triggers(&steps);
-        let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
+        let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action.is_removal());
         let (installed, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.is_installation());
         let (mut code, mut data): (Vec<_>, Vec<_>) =
             steps.into_iter().partition(|it| it.entry.kind.is_after_migrations());
@@ -147,7 +166,8 @@ impl<'a> Rollout<'a> {
         if !is_rollback && !self.options.force {
             self.check_adoption(&data)?;
         }
-        self.runner.catch_up()?;
+        self.runner.hold()?;
+        self.reopen_fills(ConvertStep::Hold)?;
 
         self.enter("switch");
         let all = Vec::from_iter(code.iter().chain(&data).chain(&removals));
@@ -361,7 +381,7 @@ impl<'a> Rollout<'a> {
         }
         self.runner.settle()?;
         let (removals, mut databases): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.deferred).into_iter().partition(|step| step.action == Action::Remove);
+            std::mem::take(&mut self.deferred).into_iter().partition(|step| step.action.is_removal());
         // Held tables open as soon as the schemas are set. Only then does the push wait for the check of the records.
         for Step { entry, .. } in &databases {
             at(&dotted(&entry.path), tables::set_schema(self.api, entry))?;
@@ -376,7 +396,12 @@ impl<'a> Rollout<'a> {
             at(&dotted(&step.entry.path), self.apply(&mut step))?;
             self.report.step(&step)?;
         }
+        self.reopen_fills(ConvertStep::Reopen)?;
         self.check_indexes(&mut databases, false)
+    }
+
+    fn reopen_fills(&self, step: ConvertStep) -> Result<()> {
+        progress::reopen(self.api, &self.history.0[0].project, &self.undone_migrations, step)
     }
 
     fn close(&mut self, status: Status) -> Result<()> {

@@ -3,6 +3,7 @@
 use super::installations::callers_first;
 use super::{Rollout, at};
 use crate::api::calls::Reader;
+use crate::api::db::ConvertStep;
 use crate::apply::migrations::{progress, writers};
 use crate::apply::rehearsal::Rehearsal;
 use crate::apply::reservations;
@@ -13,7 +14,7 @@ use crate::model::file::{Mistake, dotted};
 use crate::model::history::Status;
 use crate::model::kind::Kind;
 use crate::model::project::Options;
-use crate::model::step::{Action, Plan, Step};
+use crate::model::step::{Plan, Step};
 use crate::plan::{self, relax, triggers};
 use crate::report::Report;
 use crate::review::rollback::changes_in_place;
@@ -74,9 +75,11 @@ impl Rollout<'_> {
         }
         let mut failures = Vec::from_iter(plan.mistakes.iter().map(Mistake::to_string));
         // A fill may have finished, in an installation or in a killed push, and must follow the old code again.
-        if !self.earlier.migrations.is_empty() {
-            let reopened = progress::reopen(api, &project, &self.earlier.migrations);
-            failures.extend(reopened.err().as_ref().map(Error::detail));
+        let migrations = [&self.earlier.migrations[..], &self.undone_migrations[..]].concat();
+        let reopen =
+            |step: ConvertStep| progress::reopen(api, &project, &migrations, step).err().map(|why| why.detail());
+        if plan.steps.iter().any(|step| step.is_change() && step.entry.kind.has_code()) {
+            failures.extend(reopen(ConvertStep::Hold));
         }
         plan.steps.iter().for_each(|step| self.report.warn_of(step, &step.entry.warnings));
         let all = Vec::from_iter(&plan.steps);
@@ -94,8 +97,7 @@ impl Rollout<'_> {
                 failures.push(format!("{}: {}", dotted(&step.entry.path), why.detail()));
             }
         }
-        let (removals, mut steps): (Vec<_>, Vec<_>) =
-            plan.steps.into_iter().partition(|it| it.action == Action::Remove);
+        let (removals, mut steps): (Vec<_>, Vec<_>) = plan.steps.into_iter().partition(|it| it.action.is_removal());
         steps.extend(removals.into_iter().rev());
         let (installed, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|it| it.entry.is_installation());
         steps.extend(callers_first(installed));
@@ -107,6 +109,7 @@ impl Rollout<'_> {
                 Err(why) => failures.push(why.detail()),
             }
         }
+        failures.extend(reopen(ConvertStep::Reopen));
         if !failures.is_empty() {
             return Err(Error::Run(failures.join("; ")));
         }

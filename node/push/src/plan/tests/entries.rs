@@ -7,7 +7,7 @@ use crate::error::{Problem, Result};
 use crate::fetch::snapshot::Fetcher;
 use crate::model::earlier::Earlier;
 use crate::model::project::Options;
-use crate::model::step::Action::{Create, Forget, Keep, Leave, Remove, Update};
+use crate::model::step::Action::{Create, Forget, Keep, Leave, Remove, Stop, Update};
 use crate::model::step::{Action, Plan};
 use crate::testing::{TOOLS, empty_account, parse};
 use crate::{plan, read};
@@ -86,7 +86,8 @@ fn an_entry_gets_its_action_from_the_file_the_account_and_its_note() {
         (&[Pushed(FUNCTION)], EDITED, Update, Update),
         (&[Pushed(FUNCTION), ByHand(EDITED)], FUNCTION, Update, Update),
         (&[ByHand(FUNCTION)], FUNCTION, Leave, Leave),
-        (&[Pushed(FUNCTION)], "", Keep, Remove),
+        (&[Pushed(FUNCTION)], "", Stop, Remove),
+        (&[Pushed("[functions.report]\nfile = 'a.js'\nprivate = true")], "", Keep, Remove),
         (&[ByHand(FUNCTION), Pushed(FUNCTION)], "", Forget, Forget),
         (&[Pushed(FUNCTION), Pushed(OTHERS)], "", Forget, Forget),
         (&[Pushed(TABLE)], INDEXED, Update, Update),

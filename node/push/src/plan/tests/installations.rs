@@ -27,7 +27,7 @@ fn outcome(settings: &str, breaking_changes: Vec<String>) -> Result<Action, Prob
     inside.account.secrets.keep("own".into(), || Ok(None));
     account.entries.keep((Kind::Installation, vec!["my-rooms".into()]), || Ok(None));
     account.secrets.keep("hosts".into(), || Ok(None));
-    account.compatibility.keep("my-rooms".into(), || Ok(Compatibility { breaking_changes, warnings: vec![] }));
+    account.compatibility.keep("my-rooms".into(), || Ok(Compatibility { breaking_changes }));
     account.installations.keep("my-rooms".into(), || Ok(inside));
     let mut plan = plan::push::plan(&host, &account, &options, &empty_account(&options.scopes)).unwrap();
     plan.mistakes.pop().map_or(Ok(plan.steps[0].action), |mistake| Err(mistake.problem))

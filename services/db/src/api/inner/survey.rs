@@ -36,5 +36,7 @@ api_types! {
         pub keys: Vec<JsonObject>,
         /// For each record, a field that its closed table does not declare, or empty. It blocks no update.
         pub undeclared: Vec<String>,
+        /// For each record, the problem of each top-level field that does not fit or is not declared.
+        pub bad_fields: Vec<JsonObject>,
     }
 }

@@ -175,6 +175,23 @@ fn watchers_see_converted_records_but_times_stay_and_no_event_is_published() {
 }
 
 #[test]
+fn a_fill_refuses_other_writes_from_its_hold_until_it_ends_or_is_reopened() {
+    let s = items(1, json!({}));
+    let is_open = || match call::<UpdateRequest>(&s, None, json!({"table": "app/items", "id": "0", "record": {"n": 1}}))
+    {
+        Err(error) if error.is(&MIGRATING) => false,
+        written => written.map(|_| true).unwrap(),
+    };
+    for (name, expected) in
+        [("begin", true), ("hold", false), ("reopen", true), ("hold", false), ("finish", true), ("hold", false)]
+    {
+        step(&s, "double", name, &["double"]);
+        assert_eq!(is_open(), expected, "{name}");
+        drain(&s, "double");
+    }
+}
+
+#[test]
 fn a_rule_is_not_applied_to_values_that_are_changing_in_place() {
     for (rule, is_suspended) in [("item.n != 1", true), ("item in $large", true), ("n != 1", false)] {
         let s = with_schema(json!({"lookups": {"large": "items.id where n > 1 or owner == $user"}, "tables": {

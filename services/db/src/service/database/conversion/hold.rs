@@ -24,7 +24,9 @@ pub struct Hold {
 impl Hold {
     pub fn of(rows: &impl Read, table: &str) -> Result<Option<Hold>> {
         let section = rows.read_section(table);
-        let Some(holder) = state::running(&section)?.into_iter().find(Conversion::holds) else { return Ok(None) };
+        let Some(holder) = state::running(&section)?.into_iter().find(Conversion::refuses_writes) else {
+            return Ok(None);
+        };
         // A project without a name leaves only the slash before the migration's name.
         let migration = holder.name.trim_start_matches('/').into();
         Ok(Some(Hold { table: format!("{}{table}", rows.key()), migration, last_step: section.get(&LAST_STEP)? }))
@@ -51,7 +53,11 @@ impl Hold {
 /// Notes that a conversion of the table in this section has taken a step.
 pub fn note_step(section: &mut Tx, running: &[Conversion]) -> Result<()> {
     let now = section.now();
-    if running.iter().any(Conversion::holds) { section.put(&LAST_STEP, &now) } else { section.delete(&LAST_STEP) }
+    if running.iter().any(Conversion::refuses_writes) {
+        section.put(&LAST_STEP, &now)
+    } else {
+        section.delete(&LAST_STEP)
+    }
 }
 
 /// Counts the tables of a database that an interrupted push has left held, for the doctor.

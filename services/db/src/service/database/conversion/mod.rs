@@ -3,7 +3,7 @@
 //!
 //! Every conversion *scans* the records that existed when it began, in the order of their creation. One that changes
 //! values in place *holds* the table, so that there are no others. One that only *fills* fields lets other writes in,
-//! and they queue their records for it.
+//! and they queue their records for it. It holds the table only while the code is switched.
 //!
 //! | Module | Job |
 //! |---|---|
@@ -89,15 +89,15 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
                 conversion.end(&mut tx.section(&table))?;
             }
         }
+        (ConversionStep::Hold, Some(at)) => running[at].follows_writes = false,
         (ConversionStep::Reopen, Some(at)) => running[at].follows_writes = !running[at].holds(),
-        (ConversionStep::Reopen, None) => {
+        (ConversionStep::Reopen | ConversionStep::Hold, None) => {
+            let follows_writes = req.step == ConversionStep::Reopen;
             let ended = tx.read_section(&table).get_at(&ENDED, &req.name)?;
             if let Some(ended) = ended.filter(|it| !it.holds()) {
                 let number = free_number(&running);
-                running.insert(
-                    0,
-                    Conversion { number, follows_writes: true, is_finished: false, is_reopened: true, ..ended },
-                );
+                running
+                    .insert(0, Conversion { number, follows_writes, is_finished: false, is_reopened: true, ..ended });
                 tx.section(&table).delete_at(&ENDED, &req.name)?;
             }
         }
@@ -112,7 +112,7 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
             tx.section(&table).put(&SWITCHED, &now)?;
         }
         (ConversionStep::Finish, Some(at)) => {
-            running.iter_mut().for_each(|conversion| conversion.follows_writes = false);
+            running[at].follows_writes = false;
             if state::are_complete(&tx.read_section(&table), &running[..=at])? {
                 Conversion { is_finished: true, ..running.remove(at) }.end(&mut tx.section(&table))?;
             }
@@ -167,7 +167,7 @@ fn read(view: &View, req: ReadConversionRequest) -> Result<ReadConversionRespons
     let mut page = ReadConversionResponse {
         status: state::status(&section, &running, &req.name)?,
         releases: releases::listed(&section)?,
-        held: running.iter().any(Conversion::holds),
+        held: running.iter().any(Conversion::refuses_writes),
         switched_ms_ago: section.get(&SWITCHED)?.map_or(0, |time| time.until(view.now()).as_millis() as i64),
         ..Default::default()
     };

@@ -41,7 +41,7 @@ pub struct Conversion {
     pub has_changed: bool,
     /// The fields that it has changed in place and that a rule or a lookup mentions.
     pub fields_of_rules: BTreeSet<String>,
-    /// Whether other writes queue their records for it.
+    /// Whether other writes queue their records for it. Otherwise they are refused.
     pub follows_writes: bool,
     pub is_finished: bool,
     pub is_reopened: bool,
@@ -50,6 +50,10 @@ pub struct Conversion {
 impl Conversion {
     pub fn holds(&self) -> bool {
         self.fills.is_empty()
+    }
+
+    pub fn refuses_writes(&self) -> bool {
+        !self.follows_writes
     }
 
     pub fn is_scanned(&self) -> bool {

@@ -42,11 +42,27 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
         let id = document.id.as_str().unwrap_or_default();
         tried.problems.push(bad_vector.or(table.problem(id, &document.data)?).unwrap_or_default());
         tried.undeclared.push(table.undeclared(&document.data).unwrap_or_default());
+        tried.bad_fields.push(JsonObject(bad_fields(table, id, &document.data)?));
         tried.keys.push(JsonObject(unique_keys(table, &document)?));
         tried.inputs.push(super::input(table, &filled, document.data.clone()));
         tried.records.push(JsonObject(document.data));
     }
     Ok(tried)
+}
+
+/// Returns a problem for each top-level field that does not fit, or that has a name which the table does not declare.
+fn bad_fields(table: &TableSchema, id: &str, data: &Data) -> Result<Data> {
+    let mut found = Data::new();
+    for bad in table.bad_fields(id, data)? {
+        let field = bad.field.split('.').next().unwrap_or_default();
+        found.insert(field.into(), format!("{}: {}", bad.field, bad.problem).into());
+    }
+    for (field, value) in data {
+        if let Some(problem) = table.undeclared(&Data::from_iter([(field.clone(), value.clone())])) {
+            found.insert(field.clone(), problem.into());
+        }
+    }
+    Ok(found)
 }
 
 fn unique_keys(table: &TableSchema, document: &Document) -> Result<Data> {
