@@ -160,7 +160,9 @@ pub struct ListResponse {
     pub cursor: String,
 }
 
-/// Read a note. `commons push` keeps its lock, its releases and its migrations in notes, which are encrypted like secrets.
+/// Read a note of `commons push`.
+///
+/// A push keeps its lock, its releases and its migrations in notes, which are encrypted like secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetNoteRequest {
