@@ -45,7 +45,14 @@ const CASES: &[Case] = &[
     // As in "afresh payment", the retries end once a payment without a key has failed.
     (
         "afresh waiting",
-        &["ok waiting Debit", "ok new Debit", "stopped new", "stopped new Debit", "stopped waiting", "stopped waiting Debit"],
+        &[
+            "ok waiting Debit",
+            "ok new Debit",
+            "stopped new",
+            "stopped new Debit",
+            "stopped waiting",
+            "stopped waiting Debit",
+        ],
         &[],
     ),
     ("own mark", &["ok done Debit"], &[]),

@@ -28,6 +28,7 @@
 //! | [`status`], `disk` | the node's status report; the monitor of free disk space |
 //! | [`health`] | the measured state of links, replicas and messages |
 //! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
+//! | [`send_budget`] | the limit on the bytes that wait for clients |
 //! | [`manual`] | the pages of the manual, if the binary has them |
 //! | `suggest` | the nearest name to one that is unknown |
 
@@ -53,6 +54,7 @@ pub mod recovery;
 mod released_text;
 pub mod replicas;
 pub mod request;
+pub mod send_budget;
 pub mod settings;
 pub mod shutdown;
 pub mod start;

@@ -3,6 +3,7 @@
 //!
 //! Long-lived work has separate limits, so a thousand idle streams take no capacity from calls and are still bounded.
 
+use crate::send_budget::SendBudget;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use wire::Error;
@@ -13,6 +14,8 @@ pub struct AdmissionLimiter {
     inside: [AtomicUsize; 4],
     bytes: AtomicUsize,
     bounds: Bounds,
+    /// The budget for what the listeners send.
+    pub unsent: Arc<SendBudget>,
 }
 
 /// The limits on the work that may be in flight at once.
@@ -26,11 +29,13 @@ pub struct Bounds {
     /// The limit on concurrent uploads. Each upload holds two pieces of its file in memory, and counts further ones
     /// in `bytes`.
     pub uploads: usize,
+    /// The limit on the bytes that wait for clients to read them.
+    pub unsent_bytes: usize,
 }
 
 impl Default for Bounds {
     fn default() -> Bounds {
-        Bounds { calls: 16_384, bytes: 256 << 20, streams: 16_384, sockets: 4_096, uploads: 256 }
+        Bounds { calls: 16_384, bytes: 256 << 20, streams: 16_384, sockets: 4_096, uploads: 256, unsent_bytes: 1 << 30 }
     }
 }
 
@@ -56,7 +61,8 @@ pub struct Permit {
 
 impl AdmissionLimiter {
     pub fn new(bounds: Bounds) -> Arc<AdmissionLimiter> {
-        Arc::new(AdmissionLimiter { inside: Default::default(), bytes: AtomicUsize::new(0), bounds })
+        let unsent = SendBudget::new(bounds.unsent_bytes);
+        Arc::new(AdmissionLimiter { inside: Default::default(), bytes: AtomicUsize::new(0), bounds, unsent })
     }
 
     /// Creates a limiter with the default limits.
@@ -153,7 +159,8 @@ mod tests {
 
     #[test]
     fn streams_and_sockets_have_their_own_limits_and_do_not_count_as_calls() {
-        let limiter = AdmissionLimiter::new(Bounds { calls: 1, bytes: 100, streams: 1, sockets: 1, uploads: 1 });
+        let limiter =
+            AdmissionLimiter::new(Bounds { calls: 1, bytes: 100, streams: 1, sockets: 1, ..Bounds::default() });
         let mut live = limiter.enter(Counted::Stream, 90).unwrap();
         let _socket = limiter.enter(Counted::Socket, 0).unwrap();
         assert!(limiter.enter(Counted::Call, 90).err().unwrap().is(&reasons::OVERLOADED));

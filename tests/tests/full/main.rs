@@ -14,5 +14,6 @@ mod restarts;
 mod retention;
 mod scrub;
 mod slow_work;
+mod stalled_clients;
 mod watchers;
 mod workflows;

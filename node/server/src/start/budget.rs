@@ -3,7 +3,7 @@
 //! Caches and queues shrink with a small memory budget, and stop growing at sizes that are enough for a large node.
 //! The state engine uses more than its defaults only with a budget of several GiB.
 //! Half of the budget is the pool for pictures, functions, SQL and downloads. The parts are rarely all full at once,
-//! which leaves room for what has no limit of its own: code, replies, copies and the allocator.
+//! which leaves room for what has no limit of its own: code, copies and the allocator.
 
 use super::open_files::{self, CONNECTIONS_MAX, Shares};
 use super::{Options, memory};
@@ -98,6 +98,7 @@ impl Budget {
             calls: self.share(128 << 10, 256, usual.calls),
             streams: self.share(128 << 10, 256, usual.streams),
             uploads: self.share(16 * MIB, 4, usual.uploads),
+            unsent_bytes: self.share(8, 64 * MIB, usual.unsent_bytes),
             ..usual
         }
     }

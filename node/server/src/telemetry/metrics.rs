@@ -142,6 +142,9 @@ impl Observer {
         ];
         let inside = kinds.map(|(name, kind)| (name, self.gate.inside(kind) as f64));
         sheet.gauges("in_flight", "Calls, streams, WebSockets and uploads in progress", "kind", inside.into());
+        sheet.gauge("unsent_bytes", "Bytes that wait for clients to read them", self.gate.unsent.bytes() as u64);
+        let dropped = self.gate.unsent.dropped_connections();
+        sheet.counter("stalled_connections_dropped", "Connections closed because too much was unsent", dropped);
         let queued = self.router.queued().into_iter().map(|(service, count)| (service, count as f64));
         sheet.gauges("mailbox_commands", "Commands queued in shard mailboxes", "service", queued.collect());
         sheet.gauge("shards", "Active shards on this node", self.router.active_shards().len() as u64);

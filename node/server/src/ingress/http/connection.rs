@@ -1,5 +1,6 @@
 //! Accepts HTTP connections, limits their number and idle time, and drains them at shutdown.
 
+use super::charged_body::ChargedBody;
 use super::client_address::Peer;
 use super::connection_guard::ConnectionGuard;
 use super::middleware::{Client, Middleware};
@@ -8,6 +9,7 @@ use super::timeout_stream::TimeoutStream;
 use super::tls::Tls;
 use crate::ingress::DRAIN;
 use crate::log_throttle::LogThrottle;
+use crate::send_budget::Backlog;
 use crate::shutdown::Stop;
 use axum::response::Response;
 use hyper::body::Incoming;
@@ -108,7 +110,7 @@ pub async fn serve(
             continue;
         };
         set_socket_options(&stream);
-        let guard = ConnectionGuard::new(stop.clone(), Arc::new(permit));
+        let guard = ConnectionGuard::new(stop.clone(), Arc::new(permit), middleware.ingress.gate.unsent.open());
         let opening = open(stream, tls.as_ref().map(Tls::acceptor), limits.timeout, stop.clone());
         let (middleware, watcher, tls) = (middleware.clone(), graceful.watcher(), tls.as_ref().map(|_| OverTls));
         tokio::spawn(async move {
@@ -166,13 +168,14 @@ fn set_socket_options(stream: &TcpStream) {
 struct ConnectionState {
     middleware: Arc<Middleware>,
     client: Client,
+    backlog: Backlog,
     /// Whether a request has arrived. hyper has a timeout for the head of each request, but none for the time before it
     /// has detected the HTTP version.
     has_request: AtomicBool,
 }
 
 impl ConnectionState {
-    async fn answer(self: Arc<Self>, request: hyper::Request<Incoming>) -> Result<Response, Infallible> {
+    async fn answer(self: Arc<Self>, request: hyper::Request<Incoming>) -> Result<Response<ChargedBody>, Infallible> {
         let version = request.version();
         let mut reply = self.middleware.answer(request.map(axum::body::Body::new), &self.client).await;
         // While the node shuts down, close the connection after this reply, so that the client's next request goes to
@@ -181,7 +184,7 @@ impl ConnectionState {
         if can_close && self.client.guard.as_ref().is_some_and(ConnectionGuard::is_leaving) {
             reply.headers_mut().insert(hyper::header::CONNECTION, CLOSE);
         }
-        Ok(reply)
+        Ok(reply.map(|body| ChargedBody::new(body, self.backlog.clone())))
     }
 }
 
@@ -195,8 +198,10 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     watcher: hyper_util::server::graceful::Watcher,
     guard: ConnectionGuard,
 ) {
+    let backlog = guard.backlog.clone();
+    let io = TokioIo::new(TimeoutStream::new(stream, limits.timeout, backlog.clone()));
     let client = Client { peer: Peer(peer), tls, guard: Some(guard) };
-    let state = Arc::new(ConnectionState { middleware, client, has_request: AtomicBool::new(false) });
+    let state = Arc::new(ConnectionState { middleware, client, backlog, has_request: AtomicBool::new(false) });
     let service = {
         let state = state.clone();
         service_fn(move |request: hyper::Request<Incoming>| {
@@ -205,7 +210,6 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         })
     };
     let builder = builder(&limits);
-    let io = TokioIo::new(TimeoutStream::new(stream, limits.timeout));
     let served = watcher.watch(builder.serve_connection_with_upgrades(io, service).into_owned());
     let first_request_timeout = sleep_until(tokio::time::Instant::now() + limits.timeout);
     tokio::pin!(served);

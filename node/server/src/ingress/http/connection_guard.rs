@@ -1,6 +1,7 @@
-//! The connection slot and shutdown signal that a stream or WebSocket holds, because it can outlive the task that
-//! serves its connection.
+//! The connection slot, backlog and shutdown signal that a stream or WebSocket holds, because it can outlive the task
+//! that serves its connection.
 
+use crate::send_budget::{Backlog, Charge};
 use crate::shutdown::Stop;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,16 +10,17 @@ use tokio::sync::OwnedSemaphorePermit;
 /// A client that reads nothing for this long is disconnected, so that another one can use its slot.
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A connection's slot and the shutdown signal. Each request can get a copy.
+/// A connection's slot and backlog, and the shutdown signal. Each request can get a copy.
 #[derive(Clone)]
 pub struct ConnectionGuard {
     stop: Stop,
     _permit: Arc<OwnedSemaphorePermit>,
+    pub backlog: Backlog,
 }
 
 impl ConnectionGuard {
-    pub fn new(stop: Stop, permit: Arc<OwnedSemaphorePermit>) -> ConnectionGuard {
-        ConnectionGuard { stop, _permit: permit }
+    pub fn new(stop: Stop, permit: Arc<OwnedSemaphorePermit>, backlog: Backlog) -> ConnectionGuard {
+        ConnectionGuard { stop, _permit: permit, backlog }
     }
 
     pub fn stop(&self) -> Stop {
@@ -37,4 +39,9 @@ pub async fn stopped(guard: &mut Option<ConnectionGuard>) {
         Some(guard) => guard.stop.wait().await,
         None => std::future::pending().await,
     }
+}
+
+/// Counts `bytes` as waiting for the client. Without a guard there is no client to wait for.
+pub fn charge(guard: Option<&ConnectionGuard>, bytes: usize) -> Option<Charge> {
+    guard.map(|guard| guard.backlog.charge(bytes))
 }

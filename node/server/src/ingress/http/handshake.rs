@@ -18,6 +18,9 @@ pub const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
 pub const UNAUTHENTICATED_BYTES_MAX: usize = 64 << 10;
 /// The size of the read and write buffers. Every socket has them, even an idle one.
 const BUFFER_BYTES: usize = 4 << 10;
+/// The most that the write buffer grows to, which is room for the largest frame that the node sends. The library answers
+/// each ping through this buffer, and skips those answers while it is full.
+const WRITE_BUFFER_BYTES_MAX: usize = client::tunnel::MESSAGE_BYTES_MAX + BUFFER_BYTES;
 
 /// An open WebSocket.
 pub type Socket = WebSocketStream<TokioIo<Upgraded>>;
@@ -62,6 +65,7 @@ pub fn upgrade<F: Future<Output = ()> + Send>(
     let config = WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(BUFFER_BYTES)
+        .max_write_buffer_size(WRITE_BUFFER_BYTES_MAX)
         .max_message_size(Some(bytes_max))
         .max_frame_size(Some(bytes_max));
     tokio::spawn(async move {

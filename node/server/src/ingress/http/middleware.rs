@@ -49,7 +49,7 @@ impl Client {
 
 /// The part of the HTTP listener that turns a request into a response. It does not own the socket.
 pub struct Middleware {
-    ingress: Arc<IngressState>,
+    pub ingress: Arc<IngressState>,
     node_router: Router,
     public: Option<Routes>,
     compressor: Compressor,

@@ -45,6 +45,7 @@
 mod admitted;
 mod body;
 mod call;
+mod charged_body;
 mod client_address;
 mod client_module;
 mod compress;

@@ -9,7 +9,7 @@
 
 use super::admitted::{self, Admitted};
 use super::body::{self, ParsedBody};
-use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
+use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, charge, stopped};
 use super::handshake::{UNAUTHENTICATED_BYTES_MAX, upgrade};
 use super::{origin, reply};
 use crate::hint::Credential;
@@ -17,14 +17,15 @@ use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json, text_bytes_m
 use crate::limiter::Counted;
 use axum::http::request::Parts;
 use axum::response::Response;
+use bytes::Bytes;
 use futures::{SinkExt, StreamExt};
-use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_tungstenite::WebSocketStream;
-use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Message};
 use tokio_tungstenite::tungstenite::{self, Utf8Bytes};
 use wire::{Error, error::reasons};
@@ -36,6 +37,8 @@ pub const PING_EVERY: Duration = Duration::from_secs(15);
 pub const PONG_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for the client to close its side too.
 const LINGER: Duration = Duration::from_secs(2);
+/// A longer message is sent in several frames, because the library copies each frame into a buffer that never shrinks.
+const FRAME_BYTES_MAX: usize = 16 << 10;
 
 /// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
@@ -77,7 +80,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     credential: Credential,
     mut guard: Option<ConnectionGuard>,
 ) {
-    let mut session = Session::new(socket);
+    let mut session = Session::new(socket, guard.clone());
     let end = match run_call(ingress, &mut session, admitted, &mut guard).await {
         Ok(()) => End::Done,
         Err(end) => end,
@@ -114,7 +117,9 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     permit.shrink();
     let mut items = match session.during(admitted::run(ingress, &resolved, ingress_request)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
-            return session.send(Message::text(resolved.printed(&bytes)?)).await;
+            let text = resolved.printed(&bytes)?;
+            drop(bytes);
+            return session.send_text(text).await;
         }
         IngressResponse::Items(items) => items,
     };
@@ -131,7 +136,8 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         };
         match item {
             Some(Some(item)) => {
-                session.send(Message::text(resolved.printed(&item.map_err(at_endpoint)?)?)).await?;
+                let text = resolved.printed(&item.map_err(at_endpoint)?)?;
+                session.send_text(text).await?;
                 taker.took(1);
             }
             Some(None) => return Ok(()),
@@ -143,14 +149,15 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
 /// A WebSocket that is kept alive with pings.
 pub struct Session<S> {
     socket: WebSocketStream<S>,
+    guard: Option<ConnectionGuard>,
     next_ping: Instant,
     last_pong: Instant,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
-    pub fn new(socket: WebSocketStream<S>) -> Session<S> {
+    pub fn new(socket: WebSocketStream<S>, guard: Option<ConnectionGuard>) -> Session<S> {
         let now = Instant::now();
-        Session { socket, next_ping: now + PING_EVERY, last_pong: now }
+        Session { socket, guard, next_ping: now + PING_EVERY, last_pong: now }
     }
 
     /// Waits for the request, which is the first text frame.
@@ -203,12 +210,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    async fn send_json(&mut self, value: &Value) -> Result<(), End> {
-        self.send(Message::text(json::print(value))).await
+    /// Sends a text message, which counts in the send budget until the client has accepted all of it.
+    pub async fn send_text(&mut self, text: String) -> Result<(), End> {
+        let _charge = charge(self.guard.as_ref(), text.len());
+        let (mut rest, mut kind) = (Bytes::from(text), Data::Text);
+        loop {
+            let piece = rest.split_to(rest.len().min(FRAME_BYTES_MAX));
+            self.send(Message::Frame(Frame::message(piece, OpCode::Data(kind), rest.is_empty()))).await?;
+            if rest.is_empty() {
+                return Ok(());
+            }
+            kind = Data::Continue;
+        }
     }
 
     /// Sends a message. Fails if the client does not accept it in time.
-    pub async fn send(&mut self, message: Message) -> Result<(), End> {
+    async fn send(&mut self, message: Message) -> Result<(), End> {
         match timeout(STALL_TIMEOUT, self.socket.send(message)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(End::Lost),
@@ -227,7 +244,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         };
         let closing = async {
             if let End::Failed(error) = &end {
-                self.send_json(&reply::object_for(error, credential)).await?;
+                self.send_text(json::print(&reply::object_for(error, credential))).await?;
             }
             let close = CloseFrame { code, reason: Utf8Bytes::default() };
             // If the client has closed first, this sends the reply to its close frame.

@@ -1,8 +1,9 @@
 //! Sends a stream as a chunked HTTP response, with one JSON object on each line.
 
-use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
+use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, charge, stopped};
 use super::reply;
 use crate::ingress::{Items, ResolvedEndpoint, json};
+use crate::send_budget::Charge;
 use axum::body::Body;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
@@ -26,7 +27,7 @@ const BATCH_BYTES: usize = 8 << 10;
 /// A message from the [`Pump`] task to the response body.
 enum Chunk {
     /// Encoded lines, and the number of items among them.
-    Lines(Bytes, u64),
+    Lines { lines: Bytes, items: u64, _charge: Option<Charge> },
     /// The stream is complete. Without this message, the response counts as cut off.
     End,
 }
@@ -64,7 +65,7 @@ async fn next(reader: Option<Reader>) -> Option<(io::Result<Bytes>, Option<Reade
     let mut reader = reader?;
     reader.taker.took(reader.pending_items);
     match reader.lines.recv().await {
-        Some(Chunk::Lines(lines, items)) => Some((Ok(lines), Some(Reader { pending_items: items, ..reader }))),
+        Some(Chunk::Lines { lines, items, .. }) => Some((Ok(lines), Some(Reader { pending_items: items, ..reader }))),
         Some(Chunk::End) => None,
         None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading")), None)),
     }
@@ -90,14 +91,14 @@ impl Pump {
                 }
                 item = self.items.recv() => item,
                 () = sleep_until(heartbeat) => {
-                    if self.send(Chunk::Lines(Bytes::from_static(b"\n"), 0)).await.is_err() {
+                    if self.send_lines(Bytes::from_static(b"\n"), 0).await.is_err() {
                         return;
                     }
                     continue;
                 }
             };
             let (lines, count, has_ended) = self.lines(item);
-            if !lines.is_empty() && self.send(Chunk::Lines(lines.into(), count)).await.is_err() {
+            if !lines.is_empty() && self.send_lines(lines.into(), count).await.is_err() {
                 return;
             }
             if has_ended {
@@ -134,6 +135,11 @@ impl Pump {
                 None => return (lines, count, false),
             }
         }
+    }
+
+    async fn send_lines(&self, lines: Bytes, items: u64) -> Result<(), Gone> {
+        let _charge = charge(self.guard.as_ref(), lines.len());
+        self.send(Chunk::Lines { lines, items, _charge }).await
     }
 
     async fn send(&self, chunk: Chunk) -> Result<(), Gone> {

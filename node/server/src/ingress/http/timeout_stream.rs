@@ -1,5 +1,6 @@
 //! A connection wrapper that times out if the peer stops reading or never sends its first bytes.
 
+use crate::send_budget::Backlog;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -8,10 +9,11 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 /// A connection that fails if its first byte takes longer than `limit` to arrive, or if a write is blocked for that
-/// long.
+/// long. It fails sooner if the send budget needs the memory that waits for it.
 pub struct TimeoutStream<S> {
     stream: S,
     limit: Duration,
+    backlog: Backlog,
     timer: Pin<Box<Sleep>>,
     /// Whether the timer is waiting for the first byte to arrive.
     awaits_first_byte: bool,
@@ -20,12 +22,22 @@ pub struct TimeoutStream<S> {
 }
 
 impl<S> TimeoutStream<S> {
-    pub fn new(stream: S, limit: Duration) -> TimeoutStream<S> {
+    pub fn new(stream: S, limit: Duration, backlog: Backlog) -> TimeoutStream<S> {
         let timer = Box::pin(sleep_until(Instant::now() + limit));
-        TimeoutStream { stream, limit, timer, awaits_first_byte: true, is_write_blocked: false }
+        TimeoutStream { stream, limit, backlog, timer, awaits_first_byte: true, is_write_blocked: false }
+    }
+
+    fn check_budget(&self, cx: &mut Context<'_>) -> io::Result<()> {
+        match self.backlog.poll_dropped(cx) {
+            Poll::Ready(()) => {
+                Err(io::Error::other("the peer does not read, and its unsent replies need too much memory"))
+            }
+            Poll::Pending => Ok(()),
+        }
     }
 
     fn watch<T>(&mut self, cx: &mut Context<'_>, wrote: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        self.check_budget(cx)?;
         if wrote.is_ready() {
             self.is_write_blocked = false;
             return wrote;
@@ -41,6 +53,8 @@ impl<S> TimeoutStream<S> {
 
 impl<S: AsyncRead + Unpin> AsyncRead for TimeoutStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        // A client can stall HTTP/2 or a stream without blocking a write.
+        self.check_budget(cx)?;
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
         if !self.awaits_first_byte {
             return read;

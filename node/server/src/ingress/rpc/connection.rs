@@ -9,11 +9,13 @@ use crate::accounts::Caller;
 use crate::deadline::DEADLINE_GRACE;
 use crate::ingress::{DRAIN, IngressResponse, IngressState, Operation, ResolvedEndpoint, declared, json, too_late};
 use crate::limiter;
+use crate::send_budget::{Backlog, Charge};
 use crate::shutdown::Stop;
 use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
 use futures::stream::{AbortHandle, Abortable, FuturesUnordered, StreamExt};
 use serde::Serialize;
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
@@ -29,6 +31,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a stopping node waits for the client to disconnect, which it does once it has its replies. Closing the
 /// connection at once could lose requests and replies that are in transit.
 const DISCONNECT_GRACE: Duration = Duration::from_millis(500);
+/// The largest output buffer that a connection keeps while it has nothing to send.
+const IDLE_BUFFER_BYTES_MAX: usize = 32 << 10;
 
 pub struct Connection {
     ingress: Arc<IngressState>,
@@ -39,6 +43,11 @@ pub struct Connection {
     steps: FuturesUnordered<Step>,
     input: BytesMut,
     out: BytesMut,
+    backlog: Backlog,
+    /// The charge for `out`, which is renewed whenever the client takes some of it.
+    charge: Option<Charge>,
+    /// The most bytes that `out` has held.
+    out_bytes_peak: usize,
     /// Whether TLS may still be buffering the end of the written data.
     unflushed: bool,
     /// When data was last received.
@@ -79,6 +88,9 @@ impl Connection {
         let connection = Connection {
             caller,
             is_tunnel,
+            backlog: ingress.gate.unsent.open(),
+            charge: None,
+            out_bytes_peak: 0,
             ingress,
             limits,
             table: Table::default(),
@@ -111,11 +123,16 @@ impl Connection {
             if self.is_busy() && timer.deadline() > tokio::time::Instant::now() + CHECK_INTERVAL {
                 timer.as_mut().reset(tokio::time::Instant::now() + CHECK_INTERVAL);
             }
+            self.charge_output();
             let has_capacity = self.has_capacity();
             tokio::select! {
                 biased;
-                // Handle all futures that are ready first, so that one write carries all of their replies.
-                Some(step) = self.steps.next(), if has_capacity && !self.steps.is_empty() => {
+                () = poll_fn(|cx| self.backlog.poll_dropped(cx)) => {
+                    return Err("the client does not read, and its unsent replies need too much memory".into());
+                }
+                // Handle all futures that are ready first, so that one write carries all of their replies. That goes on
+                // while the client does not read, because a reply that is left in its future would not be counted.
+                Some(step) = self.steps.next(), if !self.steps.is_empty() => {
                     if let Ok((stream, done)) = step {
                         self.finish_step(stream, done);
                     }
@@ -124,6 +141,7 @@ impl Connection {
                     // A peer that has disconnected no longer needs its replies, so this is not worth a warning.
                     let Ok(written) = wrote else { return Ok(()) };
                     self.stuck_since = None;
+                    self.charge = None;
                     self.unflushed = written > 0;
                 }
                 read = reader.read_buf(&mut self.input), if has_capacity => {
@@ -146,6 +164,19 @@ impl Connection {
                 () = leave_signal.as_mut(), if !self.leaving => self.begin_to_leave(),
                 () = stopped.as_mut(), if self.stopping.is_none() => self.begin_to_stop(),
             }
+        }
+    }
+
+    /// Counts the unsent replies in the send budget, and frees a large buffer once it is empty.
+    fn charge_output(&mut self) {
+        self.out_bytes_peak = self.out_bytes_peak.max(self.out.len());
+        match &mut self.charge {
+            Some(charge) => charge.resize(self.out.len()),
+            None if !self.out.is_empty() => self.charge = Some(self.backlog.charge(self.out.len())),
+            None if self.out_bytes_peak > IDLE_BUFFER_BYTES_MAX => {
+                (self.out, self.out_bytes_peak) = (BytesMut::new(), 0)
+            }
+            None => {}
         }
     }
 

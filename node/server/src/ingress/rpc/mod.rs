@@ -65,7 +65,7 @@ pub struct Limits {
     /// The most calls in flight on one connection, and the most bytes of their requests.
     pub calls: usize,
     pub bytes: usize,
-    /// The limit on the bytes of unsent replies. Beyond it, the connection reads nothing more and its streams pause.
+    /// The limit on the bytes of unsent replies. Beyond it, the connection reads no further calls or credit.
     pub unsent: usize,
 }
 

@@ -92,9 +92,9 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, request: Request) 
     handshake::upgrade(parts, UNAUTHENTICATED_BYTES_MAX, move |socket, parts| serve(ingress, socket, parts))
 }
 
-async fn serve(ingress: Arc<IngressState>, socket: Socket, mut handshake: Parts) {
-    let mut guard = handshake.extensions.remove::<ConnectionGuard>();
-    let mut session = Session::new(socket);
+async fn serve(ingress: Arc<IngressState>, socket: Socket, handshake: Parts) {
+    let mut guard = handshake.extensions.get::<ConnectionGuard>().cloned();
+    let mut session = Session::new(socket, guard.clone());
     let (events, received) = mpsc::channel(1);
     let connection = Connection { ingress, handshake, streams: BTreeMap::new(), last_id: 0, events };
     let Err(end) = connection.run(&mut session, received, &mut guard).await;
@@ -131,7 +131,7 @@ impl Connection {
                 return Err(TOO_SLOW.refuse(detail).at("v1").into());
             }
             if let Some(text) = text {
-                session.send(Message::text(text)).await?;
+                session.send_text(text).await?;
             }
         }
     }
@@ -195,7 +195,7 @@ impl Connection {
                 stream.taker = Some(taker);
                 json!({"id": id, "live": true, "time": time}).to_string()
             }
-            Event::Item { json, share } => {
+            Event::Item { json, share, .. } => {
                 stream.untaken.push_back(share);
                 format!(r#"{{"id":{id},"item":{json}}}"#)
             }

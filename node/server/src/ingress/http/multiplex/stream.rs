@@ -3,9 +3,10 @@
 use crate::ingress::http::admitted::{self, Admitted};
 use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call;
-use crate::ingress::http::connection_guard::STALL_TIMEOUT;
+use crate::ingress::http::connection_guard::{STALL_TIMEOUT, charge};
 use crate::ingress::http::{headers, origin, reply};
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
+use crate::send_budget::Charge;
 use actors::env::{Env, SystemEnv};
 use axum::http::{HeaderValue, header, request::Parts};
 use sdk::runtime::Taker;
@@ -44,6 +45,7 @@ pub enum Event {
     Item {
         json: String,
         share: OwnedSemaphorePermit,
+        _charge: Option<Charge>,
     },
     Ended,
     /// `trace_id` is the id under which the request log has the stream.
@@ -123,9 +125,10 @@ async fn forward(
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(at_endpoint)?;
         let Some(item) = items.recv().await else { break };
         let json = resolved.printed(&item.map_err(at_endpoint)?)?;
+        let _charge = charge(parts.extensions.get(), json.len());
         let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
         share.merge(reserve(&window, rest).await.map_err(at_endpoint)?);
-        event = Event::Item { json, share };
+        event = Event::Item { json, share, _charge };
     }
     Ok(())
 }

@@ -24,6 +24,7 @@ mod http2;
 mod multiplex;
 mod public;
 mod sockets;
+mod stalled_clients;
 mod untrusted_input;
 mod web_sockets;
 

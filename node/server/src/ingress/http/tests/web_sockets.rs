@@ -32,7 +32,8 @@ pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, ServerG
     let (ours, theirs) = tokio::io::duplex(bytes);
     let (stopper, stop) = shutdown::channel();
     let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
-    let (peer, guard) = (([127, 0, 0, 1], 5000).into(), ConnectionGuard::new(stop, Arc::new(permit)));
+    let peer = ([127, 0, 0, 1], 5000).into();
+    let guard = ConnectionGuard::new(stop, Arc::new(permit), ingress.gate.unsent.open());
     let graceful = GracefulShutdown::new();
     let serving = connection(
         theirs,

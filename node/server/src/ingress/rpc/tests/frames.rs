@@ -278,3 +278,21 @@ async fn a_peer_that_does_not_read_is_disconnected() {
     };
     timeout(Duration::from_secs(10), gone).await.expect("the node should close the connection");
 }
+
+#[tokio::test]
+async fn a_peer_whose_unread_replies_exceed_the_send_budget_is_disconnected() {
+    let gate = AdmissionLimiter::new(Bounds { unsent_bytes: 1 << 20, ..Bounds::default() });
+    let reply = || serde_json::json!({"balance": 1, "note": "x".repeat(100_000), "part": null});
+    let fake = Fake::new(move |_| Reaction::Reply(reply()));
+    let node = run_with(fake, |ingress| ingress.gate = gate.clone(), |_| {}).await;
+    let mut raw = Raw::admitted(node.at).await;
+    raw.send(&(1..=400).map(|n| call(n, "Credit", json("{}"))).collect::<Vec<Frame>>()).await;
+    let dropped = async {
+        while gate.unsent.dropped_connections() == 0 {
+            tokio::task::yield_now().await;
+        }
+    };
+    timeout(Duration::from_secs(10), dropped).await.expect("the node should drop the connection");
+    while raw.frame().await.is_some() {}
+    assert_eq!(client(node.at).await.call(credit(1)).await.unwrap().note.len(), 100_000);
+}
