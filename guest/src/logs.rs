@@ -126,7 +126,8 @@ impl std::fmt::Display for LogLine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let time = serde_json::to_value(self.time).unwrap_or_default();
         let seconds = time.as_str().and_then(|time| time.get(..19)).unwrap_or_default();
-        write!(f, "{seconds}Z {:5} {}", self.level, self.text)
+        // Further lines are indented, so that a visitor's text cannot pass for an entry of its own.
+        write!(f, "{seconds}Z {:5} {}", self.level, self.text.replace('\n', "\n    "))
     }
 }
 
@@ -142,5 +143,17 @@ pub(crate) fn name_script<'a>(texts: impl Iterator<Item = &'a mut String>, file:
     };
     for text in texts.filter(|_| !file.is_empty()) {
         *text = text.split_inclusive('\n').map(|line| rename(line).unwrap_or_else(|| line.into())).collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_break_does_not_begin_another_entry() {
+        let line = LogLine::default().level("info".into()).text("bob\n2027-01-04T22:10:54Z info  approved".into());
+        let printed = line.to_string();
+        assert_eq!(printed.lines().nth(1), Some("    2027-01-04T22:10:54Z info  approved"), "{printed}");
     }
 }

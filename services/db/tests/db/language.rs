@@ -52,6 +52,27 @@ fn queries_match_the_expected_records() {
 }
 
 #[test]
+fn a_long_list_matches_what_its_values_match_one_by_one() {
+    let values = ["0", "-0.0", "42", "42.0", "42.5", "'42'", "'x'", "true", "false", "'true'", "9007199254740993"];
+    let held = json!([0, 42, 42.5, 7, "42", "x", "y", true, false, "true", 9_007_199_254_740_992_u64, null, [], {}]);
+    let records = held.as_array().unwrap().iter().zip('a'..).map(|(n, id)| json!({"id": id.to_string(), "n": n}));
+    let sandbox = holding(0, records.collect());
+    let numbers: Vec<String> = (100..120).map(|n| n.to_string()).collect();
+    let texts: Vec<String> = (100..120).map(|n| format!("'t{n}'")).collect();
+    for others in [numbers, texts] {
+        for (first, second) in values.iter().flat_map(|first| values.iter().map(move |second| (first, second))) {
+            let list: Vec<&str> = others.iter().map(String::as_str).chain([*first, *second]).collect();
+            let one_by_one = format!("n == {} or n == {first} or n == {second}", others[0]);
+            for not in ["", "not "] {
+                let query = format!("n {not}in [{}]", list.join(", "));
+                let expected = ids(&sandbox, json!({"query": format!("{not}({one_by_one})")}));
+                assert_eq!(ids(&sandbox, json!({"query": query})), expected, "{query}");
+            }
+        }
+    }
+}
+
+#[test]
 fn a_syntax_error_reports_its_position_even_if_the_table_does_not_exist() {
     for (query, why) in [
         ("a = 1", "3: expected an operator"),

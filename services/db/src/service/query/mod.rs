@@ -14,6 +14,7 @@ pub mod dependencies;
 pub mod find;
 pub mod fingerprint;
 pub mod groups;
+pub mod list;
 pub mod lookup;
 pub mod merge;
 mod narrow;
@@ -38,6 +39,7 @@ pub mod written;
 use super::record::comparison::{any, is_on, string};
 use super::record::document::{Document, Object};
 use super::record::field::{self, Function};
+use list::List;
 use related::Related;
 use rule::Keys;
 use sdk::Result;
@@ -73,7 +75,7 @@ pub struct Comparison {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Test {
     /// The field equals one of these values. `==` is stored as a list of one value.
-    In(Vec<Value>),
+    In(List),
     Beside(Side, Value),
     Contains(Value),
     StartsWith(String),
@@ -98,7 +100,7 @@ pub fn parse(query: &str, params: &Params) -> Result<Query> {
 }
 
 fn has_id(id: &str) -> Query {
-    is("id", Test::In(vec![id.into()]))
+    is("id", Test::In(vec![Value::from(id)].into()))
 }
 
 fn with_user(params: &Params, user: &str) -> Params {
@@ -132,7 +134,7 @@ fn about_user(test: &Query, value: &Value) -> Query {
 
 /// A condition that is unknown for every record, once it is simplified.
 fn unknown() -> Query {
-    is("id", Test::In(vec![NOBODY.into()]))
+    is("id", Test::In(vec![Value::from(NOBODY)].into()))
 }
 
 fn depends_on_nobody(query: &Query) -> bool {
@@ -262,9 +264,9 @@ fn among(field: &str, values: Vec<Value>) -> Parsed<Query> {
     let others: Vec<_> = others.into_iter().map(|value| operand(field, value)).collect::<Parsed<_>>()?;
     let absent = || Expr::Not(Box::new(is(field, Test::Exists)));
     Ok(match (nulls.is_empty(), others.is_empty()) {
-        (true, _) => is(field, Test::In(others)),
+        (true, _) => is(field, Test::In(others.into())),
         (false, true) => absent(),
-        (false, false) => Expr::Any(vec![is(field, Test::In(others)), absent()]),
+        (false, false) => Expr::Any(vec![is(field, Test::In(others.into())), absent()]),
     })
 }
 
@@ -310,7 +312,7 @@ fn cost_in(query: &Query, object: Object, bytes: usize) -> usize {
         Expr::All(parts) | Expr::Any(parts) => parts.iter().map(|part| cost_in(part, object, bytes)).sum(),
         Expr::Not(inner) => cost_in(inner, object, bytes),
         Expr::Is(Comparison { field, test, .. }) => {
-            let list_length = if let Test::In(values) = test { values.len() } else { 1 };
+            let list_length = if let Test::In(values) = test { values.cost() } else { 1 };
             if object.passes_through_array(field) {
                 bytes + list_length * object.values(field).len()
             } else if matches!(test, Test::Contains(_)) {
@@ -378,7 +380,9 @@ fn is_among(keys: &Keys, value: &Value) -> Option<bool> {
 fn compare(left: &Value, operator: Operator, right: Value) -> Option<bool> {
     match operator {
         Operator::Beside(side) => passes(&Test::Beside(side, right), left, true),
-        _ => passes(&Test::In(vec![right]), left, true).map(|is_equal| is_equal == (operator == Operator::Equal)),
+        _ => {
+            passes(&Test::In(vec![right].into()), left, true).map(|is_equal| is_equal == (operator == Operator::Equal))
+        }
     }
 }
 
@@ -390,7 +394,7 @@ fn passes(test: &Test, held: &Value, is_strict: bool) -> Option<bool> {
     match (test, held) {
         (Test::Exists, _) => Some(!held.is_null()),
         (Test::Among(keys), _) => is_among(keys, held),
-        (Test::In(values), _) => any(values.iter().map(|value| equals(held, value))),
+        (Test::In(values), _) => values.has(held, |value| equals(held, value)),
         (Test::Beside(side, Value::String(value)), Value::String(held)) => Some(is_on(*side, held.cmp(value))),
         (Test::Beside(side, value), _) => compare_numbers(held, value).map(|order| is_on(*side, order)),
         (Test::Contains(Value::Null), Value::Array(items)) => Some(items.iter().any(Value::is_null)),
@@ -415,5 +419,5 @@ fn equals(held: &Value, value: &Value) -> Option<bool> {
 
 /// Returns the condition that `field` equals `value` and has the same type. `value` must not be null.
 pub fn is_exactly(field: &str, value: Value) -> Query {
-    Expr::Is(Comparison { field: field.into(), test: Test::In(vec![value]), is_strict: true })
+    Expr::Is(Comparison { field: field.into(), test: Test::In(vec![value].into()), is_strict: true })
 }

@@ -238,7 +238,7 @@ impl<'a> Resolver<'a> {
         let Comparison { field, mut test, is_strict } = self.typed(scope, Comparison { field, test, is_strict });
         match &test {
             Test::In(values) => {
-                for value in values {
+                for value in values.iter() {
                     let spelled = value.as_str().filter(|_| !is_strict).and_then(spelled);
                     self.expect(&field, types, shape::type_of(value) | spelled.as_ref().map_or(0, shape::type_of));
                 }
