@@ -32,6 +32,7 @@ STOPPED = ["racing", "child", "undoing", "renamed"]
 REPORTED = ["level == '1'", awkward.EARLY, awkward.LOOKUPS["senior"], "not team in $senior", "on-order", "yearly"]
 REPORTED += [rule for rule, _ in awkward.STANDALONE.values()]
 KILLS_EVERY = 5
+REMOVED_FIELDS = ("strict", "stop_timers")
 
 
 def compare_requests(operator: str, token: str, has_accounts: bool) -> Iterator[str]:
@@ -39,7 +40,7 @@ def compare_requests(operator: str, token: str, has_accounts: bool) -> Iterator[
         path, body = recorded["path"], recorded["body"]
         is_of_operator = path.startswith("account/")
         if has_accounts or not is_of_operator:
-            body = {name: value for name, value in body.items() if name != "strict"}  # tokens lost this field
+            body = {name: value for name, value in body.items() if name not in REMOVED_FIELDS}
             reply = call(operator if is_of_operator else token, path, body, recorded["id"])[1]
             yield from differences(recorded["reply"], reply, f"the retry of {path} {body}", frozenset())
     yield from differences(ANSWERS["effects"], awkward.effects(token), "after the retries", frozenset())

@@ -46,7 +46,7 @@ function accountPage({ signal, catalogue }, account) {
     const action = row.suspended ? "Resume" : "Suspend";
     const toggle = () => dialog({
       title: `${action} ${account}?`, action,
-      content: h("p", "While an account is suspended, its tokens and links to its files are refused, and its code is paused. Its data, short links and cron jobs are unaffected."),
+      content: h("p", "While an account is suspended, its tokens and links are refused, and its code, timers and jobs wait. Its data stays."),
       submit: () => update({ suspended: !row.suspended }),
     });
     return [

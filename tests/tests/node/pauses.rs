@@ -74,7 +74,7 @@ async fn start(clock: &FastForward) -> Result<Node> {
 }
 
 #[tokio::test]
-async fn a_suspension_holds_code_an_export_holds_cron_too_and_everything_continues_afterwards() -> Result<()> {
+async fn a_suspension_holds_code_cron_and_links_and_everything_continues_afterwards() -> Result<()> {
     let (mut clock, temp_dir) = (FastForward::new()?, TempDir::new()?);
     let mut node = start(&clock).await?;
     let (root, other) = (node.caller(), node.caller().new_account("other").await?);
@@ -105,18 +105,16 @@ async fn a_suspension_holds_code_an_export_holds_cron_too_and_everything_continu
     pass(TAKES_EFFECT_WITHIN).await;
     clock.advance(HOUR)?;
     wait_for_balance(&other, "1").await?;
-    until("cron to fire", TIMEOUT, || async { Ok((timers(&root, "cron").await? != cron).then_some(())) }).await?;
+    assert_eq!(timers(&root, "cron").await?, cron);
     let metrics = root.get("/metrics").await?.text();
     let delay = metrics.lines().find(|line| line.starts_with(r#"commons_timer_delay_seconds{service="actor""#));
     assert!(delay.is_some_and(|line| line.ends_with(" 0.0")), "held timers must not count as late: {delay:?}");
 
-    assert_eq!(links().await?, [302, 302]);
+    assert_eq!(links().await?, [404, 302]);
 
     let dir = temp_dir.path().join("export").display().to_string();
     let exported = run_cli(&node, &["export", "--account", "local", "--suspend", &dir])?;
     ensure!(exported.code == Some(0), "{exported:?}");
-    assert_eq!(links().await?, [404, 302]);
-    let cron = timers(&root, "cron").await?;
     node.kill()?;
     clock.advance(30 * 24 * HOUR)?;
     node.restart().await?;

@@ -168,7 +168,6 @@ async fn begin(lock: &Lock, manifest: &Manifest) -> Result<RecordRestoreRequest,
         .erased(earlier.is_some_and(|earlier| earlier.erased))
         .unmigrated(migration::is_needed(manifest) || earlier.is_some_and(|earlier| earlier.unmigrated));
     lock.call(record.clone()).await?;
-    // The operator's own suspension does not stop all timers.
     suspend(lock).await?;
     super::wait_for_suspension().await;
     Ok(record)

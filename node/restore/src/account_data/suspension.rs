@@ -5,14 +5,13 @@ use node_command::failure::Failure;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::UpdateRequest;
 
-/// Suspends the account, and stops its timers.
 pub async fn suspend(lock: &Lock) -> Result<(), Failure> {
     lock.call(request_to_suspend(&lock.account)).await?;
     Ok(())
 }
 
 pub fn request_to_suspend(account: &str) -> UpdateRequest {
-    UpdateRequest { account: account.into(), suspended: Some(true), stop_timers: true, ..Default::default() }
+    UpdateRequest { account: account.into(), suspended: Some(true), ..Default::default() }
 }
 
 /// Lifts the command's own suspension, and returns when every node serves the account.

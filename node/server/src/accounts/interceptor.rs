@@ -101,7 +101,7 @@ async fn to_registry(
     if let Some(suspends) = request["suspended"].as_bool() {
         restores::lock::check_suspension(inside, &call, &account, suspends).await?;
     }
-    let affects_links = name == "Delete" || request["suspended"] == false || request["stop_timers"] == true;
+    let affects_links = name == "Delete" || request["suspended"].is_boolean();
     // A request type that lacks these fields ignores them.
     request["account"] = json!(account);
     request["by"] = json!(by);

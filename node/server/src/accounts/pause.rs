@@ -5,7 +5,6 @@
 
 use super::api::{Account, NOT_FOUND, Quota, ReadRequest};
 use super::installations::{self, Installed};
-use super::private::TimersStoppedRequest;
 use super::tenant::Tenants;
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
 use super::{SYSTEM, ask, ask_as, lock, storage};
@@ -38,7 +37,6 @@ const MEASURE_EVERY: Duration = Duration::from_secs(10);
 #[derive(Default)]
 struct State {
     is_suspended: bool,
-    are_timers_stopped: bool,
     /// The services of the storage quotas that are reached. The empty name stands for all services together.
     full: Vec<String>,
     is_installation: bool,
@@ -64,25 +62,24 @@ impl State {
             Err(error) if error.is(&NOT_FOUND) || error.is(&NO_SUCH_ENDPOINT) => return Ok(State::default()),
             account => account?,
         };
-        let are_timers_stopped = account.suspended
-            && ask(inside, &TimersStoppedRequest { account: name.into() }, deadline).await?.are_stopped;
         let full = account.quotas.iter().filter(|quota| storage::is_full(&account, quota));
         let full = full.map(|quota| quota.service.clone()).collect();
-        Ok(State { is_suspended: account.suspended, are_timers_stopped, full, ..State::default() })
+        Ok(State { is_suspended: account.suspended, full, ..State::default() })
     }
 
     fn hold(&self, service: &str, properties: &[Property]) -> Hold {
-        let is_blocked = self.is_suspended || self.full.iter().any(|quota| limits(quota, service, properties));
+        let is_blocked = self.full.iter().any(|quota| limits(quota, service, properties));
         let own = if self.is_installation {
             installations::hold(self.installed.as_deref(), properties)
         } else {
             Hold::Nothing
         };
-        if self.are_timers_stopped || own == Hold::All {
+        if own == Hold::All {
             Hold::All
-        } else if is_blocked && properties.contains(&Property::HostsCode) {
+        } else if self.is_suspended || (is_blocked && properties.contains(&Property::HostsCode)) {
+            // The timers that free space also extend request ids, and turn expiring events into dead letters.
             Hold::AllButFreeing
-        } else if is_blocked || !self.full.is_empty() {
+        } else if !self.full.is_empty() {
             Hold::RefusedJobs
         } else {
             own
@@ -103,7 +100,7 @@ pub(super) fn for_finishing_step(account: &Account) -> Account {
     Account { quotas: account.quotas.iter().map(lift).collect(), ..account.clone() }
 }
 
-/// Stops the account's short links if its timers are stopped, and otherwise resumes them.
+/// Stops the account's short links if it is suspended, and otherwise resumes them.
 pub(super) async fn update_links(
     inside: &dyn Dispatch,
     account: &str,
@@ -111,8 +108,7 @@ pub(super) async fn update_links(
     deadline: Instant,
 ) -> Result<(), Error> {
     let update = async {
-        let is_paused =
-            !is_deleted && ask(inside, &TimersStoppedRequest { account: account.into() }, deadline).await?.are_stopped;
+        let is_paused = !is_deleted && ask(inside, &ReadRequest { account: account.into() }, deadline).await?.suspended;
         ask_as(inside, account.into(), RequestId::None, &PauseRequest::default().is_paused(is_paused), deadline).await
     };
     match update.await {

@@ -9,7 +9,6 @@ use wire::{Rfc3339 as Time, endpoints};
 // stop an action from being logged.
 endpoints! { account:
     Query Snapshot(SnapshotRequest) -> SnapshotResponse, key account;
-    Query TimersStopped(TimersStoppedRequest) -> TimersStoppedResponse, key account;
     frees Command Lease(LeaseRequest) -> LeaseResponse, key account;
     frees Command Measured(MeasuredRequest) -> Done, key account;
     frees Command Erased(ErasedRequest) -> Account, key account;
@@ -37,18 +36,6 @@ pub struct SnapshotResponse {
     pub revision: u64,
     /// The tokens, or none if the revision has not changed.
     pub tokens: Option<Vec<Hashed>>,
-}
-
-wire::api_types! {
-    /// Reads whether an account was suspended with `stop_timers`.
-    pub struct TimersStoppedRequest {
-        pub account: String,
-    }
-
-    /// Whether all of the account's timers wait.
-    pub struct TimersStoppedResponse {
-        pub are_stopped: bool,
-    }
 }
 
 /// A token as it is stored.

@@ -14,7 +14,7 @@ use wire::error::reasons::BAD_FIELD;
 static PUBLISHABLE: Table<String, bool> = Table::new("publishable_tokens").expiring();
 /// A counter that increases when a token is created or revoked.
 static REVISION: Row<u64> = Row::new("revision");
-/// Exists while the account is suspended with `stop_timers`.
+/// Formats before 8 marked some suspensions with this row. Nothing reads it.
 static TIMERS_STOPPED: Row<bool> = Row::new("timers_stopped");
 
 /// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
@@ -33,7 +33,6 @@ pub fn service() -> Service {
         .table(&PUBLISHABLE)
         .command(create)
         .command(update)
-        .query(timers_stopped)
         .query(|view, _: ReadRequest| live(view))
         .gather(Listing::of(&ACCOUNT, listed).implicit(LOCAL))
         .command(delete)
@@ -60,10 +59,6 @@ fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
     Ok(account)
 }
 
-fn timers_stopped(view: &View, _: TimersStoppedRequest) -> Result<TimersStoppedResponse> {
-    Ok(TimersStoppedResponse { are_stopped: view.get_or_default(&TIMERS_STOPPED)? })
-}
-
 fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
     let action = Action::of(tx, &req, &req.by)?;
     let mut account = live(tx)?;
@@ -75,15 +70,6 @@ fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
     if let Some(suspended) = req.suspended {
         changes += &format!(" suspended={suspended}");
         account.suspended = suspended;
-    }
-    match (account.suspended, req.stop_timers) {
-        (false, true) => return Err(BAD_FIELD.because("stop_timers: the account must be suspended")),
-        (true, true) => {
-            changes += " stop_timers=true";
-            tx.put(&TIMERS_STOPPED, &true)?;
-        }
-        (false, false) if tx.get(&TIMERS_STOPPED)?.is_some() => tx.delete(&TIMERS_STOPPED)?,
-        (_, false) => {}
     }
     tx.put(&ACCOUNT, &account)?;
     action.record(tx, &changes)?;

@@ -305,16 +305,13 @@ wire::api_types! {
         /// A new note on what the account is for.
         #[schemars(transform = TEXT.on())]
         pub description: Option<String>,
-        /// Whether to refuse the account's tokens and public links.
+        /// Whether to refuse the account's tokens and public links, and to stop its timers and jobs.
         pub suspended: Option<bool>,
         /// Quotas to set. Each replaces the quota of its service, and one whose limits are all 0 removes it.
         #[schemars(transform = QUOTAS.on())]
         pub quotas: Vec<Quota>,
         /// The caller. The node sets this field and ignores the value that is sent.
         pub by: Option<Actor>,
-        /// Whether a suspended account's timers and jobs wait in every service, including `cron`, until it is resumed.
-        /// Its short links stop too.
-        pub stop_timers: bool,
     }
 
     /// Creates a token that is safe in a web page, because it reaches only what is open to end users.
