@@ -143,11 +143,7 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     if manifest.has_rows("app") {
         lines.extend(pages::redirect(lock, &manifest.account, manifest.page_tokens.as_ref()).await?);
     }
-    if asked.revive_users {
-        ended.warn_of_users("import");
-    } else {
-        lines.extend(ended.suspend_users(lock).await?);
-    }
+    lines.extend(ended.settle_users(lock, asked.revive_users).await?);
     lines.extend(migrated.findings);
     Ok(Written { taken: imported.taken, has_paused_timers: imported.timers + migrated.timers > 0, lines })
 }

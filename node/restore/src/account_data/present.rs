@@ -6,7 +6,7 @@ use super::{Lock, abridged, installations, sha256};
 use actors::system::account_data::Portable;
 use client::Client;
 use node_command::failure::Failure;
-use node_command::{linked, output};
+use node_command::linked;
 use sdk::restore::{self, EffectsHook};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -46,25 +46,18 @@ impl Ended {
         self.credentials.contains(&row_id(service, row))
     }
 
-    /// Suspends the users, and returns a line that says so, if there are any.
-    pub async fn suspend_users(&self, lock: &Lock) -> Result<Option<String>, Failure> {
-        concurrently(self.users.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
-        Ok(self.described().map(|users| format!("suspended the {users}")))
-    }
-
-    /// Warns that `command` has revived the users.
-    pub fn warn_of_users(&self, command: &str) {
-        if let Some(users) = self.described() {
-            output::remark(&format!(
-                "warning: the {command} revives {users}. They can sign in with their old passwords until you call \
-                 user.Suspend or user.Delete"
-            ));
+    /// Suspends the users, unless they are to be revived. Returns a line that names them, if there are any.
+    pub async fn settle_users(&self, lock: &Lock, revives: bool) -> Result<Option<String>, Failure> {
+        if self.users.is_empty() {
+            return Ok(None);
         }
-    }
-
-    fn described(&self) -> Option<String> {
         let ids = Vec::from_iter(self.users.iter().cloned());
-        (!ids.is_empty()).then(|| format!("users who were deleted or suspended since then: {}", abridged(&ids)))
+        let users = format!("the users who were deleted or suspended since then: {}", abridged(&ids));
+        if revives {
+            return Ok(Some(format!("revived {users}. They can sign in with their old passwords")));
+        }
+        concurrently(ids.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
+        Ok(Some(format!("suspended {users}")))
     }
 }
 

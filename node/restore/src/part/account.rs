@@ -148,11 +148,7 @@ async fn write(
             .lines
             .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
-    if restorer.asked.suspend_revived {
-        report.lines.extend(ended.suspend_users(lock).await?);
-    } else {
-        ended.warn_of_users("restore");
-    }
+    report.lines.extend(ended.settle_users(lock, restorer.asked.revive_users).await?);
     if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
         report.lines.push(
             "Its later data is gone, so sessions that ended since work again, users who were deleted or suspended \

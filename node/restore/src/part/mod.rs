@@ -67,9 +67,9 @@ pub struct Part {
     /// Overwrite what exists under that name
     #[arg(long, requires = "account", conflicts_with = "data")]
     replace: bool,
-    /// Suspend the users who were deleted or suspended since the point, so that they cannot sign in again
+    /// Do not suspend the users who were deleted or suspended since the point
     #[arg(long, requires = "account", conflicts_with_all = ["data", "part"])]
-    suspend_revived: bool,
+    revive_users: bool,
     /// Where to put the temporary restored copy; it needs room for the cluster without the files that are not restored [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,

@@ -391,7 +391,7 @@ async fn a_restore_that_is_interrupted_after_the_account_serves_does_not_call_it
 }
 
 #[tokio::test]
-async fn users_who_were_deleted_or_suspended_since_the_point_are_named_and_can_be_kept_out() -> Result<()> {
+async fn users_who_were_deleted_or_suspended_since_the_point_stay_out_unless_they_are_revived() -> Result<()> {
     let site = Site::start().await?;
     let (shop, password) = (&site.shop, "a long password");
     for id in ["barred", "deleted", "kept"] {
@@ -404,10 +404,10 @@ async fn users_who_were_deleted_or_suspended_since_the_point_are_named_and_can_b
     let login = async |id: &str| shop.call("/v1/user/Login", &json!({"username": id, "password": password})).await;
 
     for _ in 0..2 {
-        let report = site.restore("--account shop --replace")?;
+        let report = site.restore("--account shop --replace --revive-users")?;
         ensure!(report.contains("barred, deleted (2 in all). They can sign in"), "{report}");
         login("deleted").await?.done()?;
-        let report = site.restore("--account shop --replace --suspend-revived")?;
+        let report = site.restore("--account shop --replace")?;
         ensure!(report.contains("barred, deleted (2 in all)"), "{report}");
         for id in ["barred", "deleted"] {
             let refused = login(id).await?;
@@ -434,7 +434,7 @@ async fn a_restore_that_undoes_an_import_keeps_the_users_and_sessions_that_the_i
     let step = json!({"account": "shop", "endpoint": "account.WriteNotes", "request": request});
     call(&site.node.caller(), "_/RestoreStep", step).await?;
 
-    let report = site.restore("--account shop --replace --suspend-revived")?;
+    let report = site.restore("--account shop --replace")?;
     ensure!(!report.contains("suspended the users"), "{report}");
     call(shop, "user/ReadSession", json!({"session_id": login["session"]["id"]})).await?;
 
