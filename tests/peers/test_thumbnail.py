@@ -4,7 +4,9 @@ import json
 import select
 import socket
 import struct
+import tempfile
 import zlib
+from pathlib import Path
 
 from harness import PeerTest, apt, fetch, free_port, run
 
@@ -107,14 +109,19 @@ class Thumbnail(PeerTest):
         self.assertEqual(json.loads(body)["checks"][0]["status"], "ok", body)
 
     def test_the_browser_gets_a_clean_environment(self):
-        wrapper, seen = self.folder / "chromium-wrapper", self.folder / "environment"
-        wrapper.write_text(f'#!/bin/sh\nenv > {seen}\nexec chromium "$@"\n')
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder.chmod(0o777)  # the browser has a user of its own
+        wrapper, seen, start = folder / "chromium-wrapper", folder / "environment", folder / "start"
+        wrapper.write_text(f'#!/bin/sh\nenv > {seen}\necho "$(id -u) $*" > {start}\nexec chromium "$@"\n')
         wrapper.chmod(0o755)
         self.addCleanup(self.node.configure, {"thumbnail.browser": None})
         self.node.configure({"thumbnail.browser": wrapper})
         self.picture("/wrapped", "text")
         names = {line.split("=")[0] for line in seen.read_text().splitlines()}
         self.assertLessEqual(names, {"HOME", "PATH", "PWD", "TMPDIR", "SHLVL", "_"})
+        user, *flags = start.read_text().split()
+        self.assertNotEqual(user, "0")
+        self.assertNotIn("--no-sandbox", flags)
         wrapper.write_text("#!/bin/sh\necho a library is missing\n")
         self.assertEqual(self.shoot(f"{self.url}/none")[1]["reason"], "no_browser")
         self.assertIn("a library is missing", self.node.process.output())

@@ -13,6 +13,8 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 const NAMES: &[&str] = &["chromium", "chromium-browser", "google-chrome", "chrome-headless-shell"];
 /// Chromium reads commands from descriptor 3 and answers on 4. Only a shell can arrange that without unsafe code.
 const CONNECT_PIPES: &str = r#"exec "$0" "$@" 3<&0 4>&1 </dev/null >&2"#;
+/// The id of the user and of the group that own no files.
+const NOBODY: u32 = 65_534;
 const OUTPUT_FILE: &str = "output";
 const OUTPUT_CHARS_MAX: usize = 2000;
 
@@ -81,8 +83,11 @@ impl Process {
         command.args(["-c", CONNECT_PIPES]).arg(program).args(NETWORK_FLAGS).args(OTHER_FLAGS);
         command.arg(format!("--proxy-server=socks5://127.0.0.1:{proxy_port}"));
         command.arg(format!("--user-data-dir={}", folder.path().join("profile").display()));
-        // Chromium refuses to run its sandbox as root.
-        command.args(geteuid().is_root().then_some("--no-sandbox"));
+        // Chromium has no sandbox as root.
+        if geteuid().is_root() {
+            std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
+            command.uid(NOBODY).gid(NOBODY);
+        }
         // The node's own environment may hold secrets.
         command
             .env_clear()

@@ -8,7 +8,6 @@ use super::rows::{ACCOUNT, BUILT_IN, TOKENS, absent, check_free, find, live};
 use super::{LOCAL, SERVICE, scope, secret, settings, sweep, usage};
 use sdk::prelude::*;
 use std::time::Duration;
-use wire::error::reasons::BAD_FIELD;
 
 /// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text.
 static PUBLISHABLE: Table<String, bool> = Table::new("publishable_tokens").expiring();
