@@ -31,6 +31,15 @@ pub struct Call {
     pub stale_ok: bool,
 }
 
+/// What limits a handler's use of shared resources. The handlers that it calls on the same node inherit this.
+#[derive(Clone, Default)]
+pub struct Shares {
+    /// Each command, query and gather that the handler calls takes one of these permits (see [`crate::fairness`]).
+    pub turns: Option<Arc<Turns>>,
+    /// See [`sdk::Cx::visitor`].
+    pub visitor: Option<Arc<str>>,
+}
+
 /// The successful result of a call, in the binary encoding.
 pub enum Answer {
     Reply(Bytes),
@@ -53,9 +62,8 @@ pub trait Dispatch: Send + Sync + 'static {
         self.call(call)
     }
 
-    /// Runs a handler. Each command, query and gather that it calls takes a permit from `turns` (see
-    /// [`crate::fairness`]).
-    fn call_in_turns(&self, call: Call, _turns: Arc<Turns>) -> Pending {
+    /// Runs a handler or a stream within its caller's shares.
+    fn call_within(&self, call: Call, _shares: Shares) -> Pending {
         self.call(call)
     }
 

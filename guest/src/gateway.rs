@@ -216,4 +216,6 @@ pub struct GuestCall {
     pub time: Duration,
     /// The release that the code was written for, if it has one.
     pub release: Option<Release>,
+    /// The [visitor](sdk::Cx::visitor) for whom the code runs.
+    pub visitor: Option<Arc<str>>,
 }

@@ -39,6 +39,11 @@ pub trait Caller: Send + Sync {
     fn wait_for_messages(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
+    /// See [`Cx::visitor`].
+    #[doc(hidden)]
+    fn visitor(&self) -> Option<Arc<str>> {
+        None
+    }
     /// See [`Cx::time_left`].
     #[doc(hidden)]
     fn time_left(&self) -> Option<Duration> {
@@ -127,6 +132,13 @@ impl Cx {
     /// Returns a builder of public URLs for the calling account.
     pub fn links(&self) -> Links {
         self.caller.links()
+    }
+
+    /// Names the end user, or the network of the visitor, whose request has caused this call, also through deployed
+    /// code. It grants nothing, and only selects a share of what the account may spend.
+    #[doc(hidden)]
+    pub fn visitor(&self) -> Option<Arc<str>> {
+        self.caller.visitor()
     }
 
     /// Returns the time until the call's deadline, if the runtime knows it.

@@ -254,7 +254,7 @@ impl Service {
         assert_eq!(allowance.service, self.name, "the allowance belongs to another service");
         let (endpoint, run) = provider::spend_endpoint(self.name);
         if self.run(endpoint.name).is_none() {
-            self = self.row(&provider::COUNTER).row(&provider::USED_UP).add(endpoint, run);
+            self = self.row(&provider::COUNTER).row(&provider::USED_UP).table(&provider::SHARES).add(endpoint, run);
             self = self.surveyed(provider::USED_UP_NAME, provider::observe_used_up);
         }
         self.setting(allowance.limit)

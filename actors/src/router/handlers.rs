@@ -4,10 +4,9 @@ use super::Router;
 use super::invocations::{Invocations, Running, is_invocation};
 use super::live_query::TrustedReplicas;
 use crate::blocking::compute::ComputePool;
-use crate::call::{Answer, Call, account_for, catch_panic, limited_as, log_panic};
+use crate::call::{Answer, Call, Shares, account_for, catch_panic, limited_as, log_panic};
 use crate::call_id::CallId;
 use crate::clock::{monotonic_now, wait_for_time};
-use crate::fairness::Turns;
 use crate::mutants::Mutant;
 use crate::protocol::Topic;
 use crate::registry::ServiceEntry;
@@ -53,14 +52,13 @@ pub(super) struct Handlers {
 }
 
 impl Handlers {
-    /// Runs the endpoint on this node. The calls that it makes go through `router`. If it is a handler, each call takes
-    /// a permit from `turns`.
+    /// Runs the endpoint on this node. The calls that it makes go through `router`.
     pub(super) async fn run(
         &self,
         router: &Router,
         service: &ServiceEntry,
         call: Call,
-        turns: Option<Arc<Turns>>,
+        shares: Shares,
     ) -> Result<Answer, Error> {
         let (endpoint, run) = service.endpoint(call.endpoint.name)?;
         // Any other stream needs the time only in the calls that it makes, which wait by themselves.
@@ -75,20 +73,20 @@ impl Handlers {
             Run::Handler(run) if endpoint.has(Property::PartOfJob) => {
                 router.parts.local.holds.admit(&call.account, endpoint.service).await?;
                 let _running = self.begin_invocation(&call);
-                self.run_handler(router, call, run, turns).await.map(Answer::Reply)
+                self.run_handler(router, call, run, shares).await.map(Answer::Reply)
             }
             Run::Handler(run) if is_invocation(endpoint) => {
                 let (owner, run, running) = (router.clone(), run.clone(), self.begin_invocation(&call));
                 let in_flight = router.parts.local.in_flight.begin(&call.account, &call.request_id);
                 let task = tokio::spawn(async move {
                     let _held = (running, in_flight);
-                    owner.parts.handlers.run_handler(&owner, call, &run, turns).await
+                    owner.parts.handlers.run_handler(&owner, call, &run, shares).await
                 });
                 let stopping = |_| reasons::STOPPING.refuse("the node is stopping").with_outcome(Outcome::Unknown);
                 task.await.map_err(stopping)?.map(Answer::Reply)
             }
-            Run::Handler(run) => self.run_handler(router, call, run, turns).await.map(Answer::Reply),
-            Run::Stream(run) => self.start_stream(router, call, endpoint, run).await.map(Answer::Items),
+            Run::Handler(run) => self.run_handler(router, call, run, shares).await.map(Answer::Reply),
+            Run::Stream(run) => self.start_stream(router, call, endpoint, run, shares).await.map(Answer::Items),
             _ => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} belongs to an entity", call.endpoint.id()))),
         }
     }
@@ -97,15 +95,9 @@ impl Handlers {
         self.context.resources().get_or_default::<Invocations>().begin(call)
     }
 
-    async fn run_handler(
-        &self,
-        router: &Router,
-        call: Call,
-        run: &RunHandler,
-        turns: Option<Arc<Turns>>,
-    ) -> Result<Bytes, Error> {
+    async fn run_handler(&self, router: &Router, call: Call, run: &RunHandler, shares: Shares) -> Result<Bytes, Error> {
         let span = router.parts.local.tracer.open(&call, "handler");
-        let running = trace::within(span.context(), run(self.cx(router, &call, turns), call.body.clone()));
+        let running = trace::within(span.context(), run(self.cx(router, &call, shares), call.body.clone()));
         let running = AssertUnwindSafe(running).catch_unwind();
         let reply = match tokio::time::timeout_at(call.deadline.into(), running).await {
             Ok(Ok(reply)) => reply.map(Bytes::from),
@@ -129,6 +121,7 @@ impl Handlers {
         call: Call,
         endpoint: &wire::Endpoint,
         run: &RunStream,
+        shares: Shares,
     ) -> Result<RawItems, Error> {
         let (sink, mut items) = pipe(STREAM_BUFFER);
         let (deadline, error_sink) = (call.deadline, sink.again());
@@ -142,7 +135,10 @@ impl Handlers {
             ..call.clone()
         };
         let invocation = is_invocation(endpoint).then(|| self.begin_invocation(&call));
-        let running = trace::within(unbounded.trace, run(self.cx(router, &unbounded, None), call.body, sink));
+        let running = trace::within(
+            unbounded.trace,
+            run(self.cx(router, &unbounded, Shares { turns: None, ..shares }), call.body, sink),
+        );
         let running = AssertUnwindSafe(running).catch_unwind();
         tokio::spawn(async move {
             let mut running = std::pin::pin!(running);
@@ -174,7 +170,7 @@ impl Handlers {
         }
     }
 
-    fn cx(&self, router: &Router, call: &Call, turns: Option<Arc<Turns>>) -> Cx {
+    fn cx(&self, router: &Router, call: &Call, shares: Shares) -> Cx {
         let caller = HandlerCaller {
             router: router.clone(),
             service: call.endpoint.service,
@@ -183,7 +179,7 @@ impl Handlers {
             request_id: call.request_id.clone(),
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),
-            turns,
+            shares,
         };
         Cx::new(Arc::new(caller), self.context.clone())
     }
@@ -199,7 +195,7 @@ struct HandlerCaller {
     /// The number of calls that the handler has made so far.
     calls: AtomicU32,
     trusted: TrustedReplicas,
-    turns: Option<Arc<Turns>>,
+    shares: Shares,
 }
 
 impl HandlerCaller {
@@ -227,7 +223,7 @@ impl HandlerCaller {
             request_id,
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),
-            turns: self.turns.clone(),
+            shares: self.shares.clone(),
         }
     }
 
@@ -247,6 +243,10 @@ impl Caller for HandlerCaller {
 
     fn time_left(&self) -> Option<Duration> {
         Some(self.deadline.saturating_duration_since(monotonic_now()))
+    }
+
+    fn visitor(&self) -> Option<Arc<str>> {
+        self.shares.visitor.clone()
     }
 
     fn begin_span(&self, parent: Trace) -> Option<(Trace, Instant)> {
@@ -284,16 +284,16 @@ impl Caller for HandlerCaller {
         let call = self.new_call(endpoint, body, self.next_request_id(), time);
         // The call may write rows that the local replicas do not have yet, so later live reads must be linearizable.
         self.trusted.clear();
-        let (router, trusted, turns) = (self.router.clone(), self.trusted.clone(), self.turns.clone());
+        let (router, trusted, shares) = (self.router.clone(), self.trusted.clone(), self.shares.clone());
         Box::pin(async move {
             // Check the endpoint's limits here. Ingress normally enforces them, but a handler's calls do not pass
             // through ingress.
             let key = router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
-            let _turn = match &turns {
+            let _turn = match &shares.turns {
                 Some(turns) => turns.take(call.endpoint.kind, call.deadline.into()).await,
                 None => None,
             };
-            let answer = router.dispatch(call, key, turns).await;
+            let answer = router.dispatch(call, key, shares).await;
             trusted.clear();
             single_reply(answer?)
         })
@@ -303,7 +303,7 @@ impl Caller for HandlerCaller {
         let call = self.new_call(endpoint.clone(), body.clone(), RequestId::None, CALL_TIME_MAX);
         Box::pin(async move {
             let key = self.router.parts.services.check_limits(&call).map_err(|error| error.at(&endpoint.id()))?;
-            match self.router.dispatch(Call { stale_ok: true, ..call }, key, None).await {
+            match self.router.dispatch(Call { stale_ok: true, ..call }, key, Shares::default()).await {
                 Ok(answer) => single_reply(answer),
                 // The fallback uses no request id either, so that later calls keep theirs (P12).
                 Err(_) => self.with_id(RequestId::None).call(endpoint, body).await,

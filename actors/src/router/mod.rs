@@ -44,10 +44,9 @@ pub use start::{IdleConfig, StartError};
 pub use survey::Survey;
 
 use crate::actor::supervisor::StartService;
-use crate::call::{Answer, Call, Dispatch, EntityWatch, Pending, boxed};
+use crate::call::{Answer, Call, Dispatch, EntityWatch, Pending, Shares, boxed};
 use crate::clock::{Clock, ClockLead, monotonic_now};
 use crate::delivery::Delivery;
-use crate::fairness::Turns;
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
@@ -170,9 +169,8 @@ impl Router {
         WeakRouter(Arc::downgrade(&self.parts))
     }
 
-    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here. Each call
-    /// that a handler makes takes a permit from `turns`.
-    async fn dispatch(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Result<Answer, Error> {
+    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here.
+    async fn dispatch(&self, call: Call, key: Option<Key>, shares: Shares) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
         self.check_migrated(&call)?;
         if call.endpoint.service == system::SERVICE {
@@ -193,7 +191,7 @@ impl Router {
                 boxed(|| forwarder.call(service, call)).await
             }
             Run::Local(_) | Run::Handler(_) | Run::Stream(_) => {
-                boxed(|| handlers.run(self, service, call, turns)).await
+                boxed(|| handlers.run(self, service, call, shares)).await
             }
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
         }
@@ -202,7 +200,7 @@ impl Router {
     /// Returns [`Router::dispatch`] as a future that owns its router.
     fn dispatch_later(&self, call: Call) -> Pending {
         let router = self.clone();
-        Box::pin(async move { router.dispatch(call, None, None).await })
+        Box::pin(async move { router.dispatch(call, None, Shares::default()).await })
     }
 
     /// Refuses a call until the cluster's data is migrated. No migration changes the rows of accounts, and a node needs
@@ -214,7 +212,7 @@ impl Router {
     }
 
     /// Runs a call that comes from ingress.
-    fn enter(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Pending {
+    fn enter(&self, call: Call, key: Option<Key>, shares: Shares) -> Pending {
         let router = self.clone();
         Box::pin(async move {
             let endpoint = call.endpoint.clone();
@@ -226,22 +224,22 @@ impl Router {
                 let detail = format!("no endpoint {}", endpoint.id());
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"));
             }
-            router.dispatch(call, key, turns).await.map_err(|error| error.at(&endpoint.id()))
+            router.dispatch(call, key, shares).await.map_err(|error| error.at(&endpoint.id()))
         })
     }
 }
 
 impl Dispatch for Router {
     fn call(&self, call: Call) -> Pending {
-        self.enter(call, None, None)
+        self.enter(call, None, Shares::default())
     }
 
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
-        self.enter(call, Some(key), None)
+        self.enter(call, Some(key), Shares::default())
     }
 
-    fn call_in_turns(&self, call: Call, turns: Arc<Turns>) -> Pending {
-        self.enter(call, None, Some(turns))
+    fn call_within(&self, call: Call, shares: Shares) -> Pending {
+        self.enter(call, None, shares)
     }
 
     fn cluster_time(&self) -> Result<sdk::Time, Error> {

@@ -1,7 +1,7 @@
 //! The router's implementation of [`OutboxRelay`], through which shards send messages and launch handlers.
 
 use super::{Router, WeakRouter};
-use crate::call::Call;
+use crate::call::{Call, Shares};
 use crate::clock::monotonic_now;
 use crate::delivery;
 use crate::messaging::{AckCallback, Launch, MessageBatch, OutboxRelay, TimerBlockers};
@@ -97,7 +97,7 @@ async fn run_launched(router: Router, permits: Arc<Semaphore>, Launch { account,
         body,
         stale_ok: false,
     };
-    if let Err(error) = router.dispatch(call, None, None).await {
+    if let Err(error) = router.dispatch(call, None, Shares::default()).await {
         tracing::debug!(endpoint = id, %error, "a launched handler failed");
     }
 }

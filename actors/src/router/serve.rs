@@ -7,7 +7,7 @@ use super::gather::Gather;
 use super::handlers::single_reply;
 use super::live_query::{Follow, TrustedReplicas};
 use super::{Parts, Router, check_deadline};
-use crate::call::{Answer, Call};
+use crate::call::{Answer, Call, Shares};
 use crate::clock::monotonic_now;
 use crate::groups::retry::Failure;
 use crate::groups::view::no_leader;
@@ -160,7 +160,7 @@ impl Router {
         let in_flight = self.parts.local.in_flight.begin(&call.account, &call.request_id);
         let endpoint = call.endpoint.clone();
         let _permit = self.parts.admission.admit(&call.account, call.body.len())?;
-        let answer = self.parts.handlers.run(self, service, call, None).await;
+        let answer = self.parts.handlers.run(self, service, call, Shares::default()).await;
         drop(in_flight);
         Ok(PeerReply { body: service.encode_reply(&endpoint, &single_reply(answer?)?, codec)?, stale: false })
     }
@@ -169,7 +169,7 @@ impl Router {
     async fn open_stream(&self, request: CallRequest, deadline: Instant) -> Result<u64, Error> {
         let (service, call, codec) = self.accept_forwarded(request, deadline)?;
         let endpoint = call.endpoint.clone();
-        let Answer::Items(items) = self.parts.handlers.run(self, service, call, None).await? else {
+        let Answer::Items(items) = self.parts.handlers.run(self, service, call, Shares::default()).await? else {
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is not a stream on this node", endpoint.id())));
         };
         let id = self.parts.cluster.env.random().random();

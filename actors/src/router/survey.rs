@@ -1,7 +1,7 @@
 //! Runs the services' [survey](sdk::survey) over the groups that this node leads.
 
 use super::Router;
-use crate::call::{Answer, Call};
+use crate::call::{Answer, Call, Shares};
 use crate::clock::monotonic_now;
 use crate::holds::Hold;
 use crate::rows::{Committed, engine_error};
@@ -159,7 +159,7 @@ impl Survey {
         }
         let (request_id, deadline, trace) = (RequestId::None, monotonic_now() + QUERY_TIMEOUT, Trace::default());
         let call = Call { account, endpoint, request_id, deadline, trace, body: body.into(), stale_ok: true };
-        match self.router.dispatch(call, None, None).await.ok()? {
+        match self.router.dispatch(call, None, Shares::default()).await.ok()? {
             Answer::Reply(reply) | Answer::Stale(reply) => wire::endpoint::decode(&reply).ok(),
             Answer::Items(_) => None,
         }

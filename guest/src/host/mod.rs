@@ -259,6 +259,7 @@ impl GuestHost<'_, '_> {
             request_id: self.context.invoker().0.request_id(""),
             time: self.time_left(),
             release: Release::parse(&self.settings.release).ok(),
+            visitor: self.cx.visitor(),
         };
         if self.effects.only_reads() { read_only(call, self.inspector(service)) } else { call }
     }

@@ -8,7 +8,7 @@ use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
 use cluster::member::{Member, RegistrationBlocker};
 use cluster::meta::{Meta, Services, replication};
-use cluster::runtime::{GroupHandle, ReplicaCell};
+use cluster::runtime::{DiskLevel, GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
 use cluster::transport::Network;
@@ -35,6 +35,10 @@ pub trait Status: Send + Sync + 'static {
     /// Returns the format version that the cluster writes. It decides whether new endpoints can be called.
     fn active_format(&self) -> Format {
         Formats::KNOWN.newest
+    }
+    /// Returns whether this node's disk is low on space.
+    fn is_disk_low(&self) -> bool {
+        false
     }
 }
 
@@ -64,6 +68,10 @@ pub struct NodeStatus {
 }
 
 impl Status for NodeStatus {
+    fn is_disk_low(&self) -> bool {
+        self.member.room().level() >= DiskLevel::Low
+    }
+
     fn status(&self) -> Value {
         let meta = self.member.meta().borrow().clone();
         let alive = self.alive(&meta);

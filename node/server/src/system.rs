@@ -24,9 +24,8 @@ use crate::settings::api::{
 use crate::settings::{CHECK_REPLY_TIME, SettingsAdmin, printable_key};
 use crate::telemetry::Observer;
 use crate::telemetry::api::{LogsRequest, MetricsRequest, TopRequest, TraceRequest, TracesRequest};
-use actors::call::{Answer, Call, Dispatch, Pending};
+use actors::call::{Answer, Call, Dispatch, Pending, Shares};
 use actors::clock::ClockLead;
-use actors::fairness::Turns;
 use actors::system::SERVICE;
 use actors::system::account_data::{
     EraseRequest, ExportRepliesRequest, ExportRequest, ForgetRepliesRequest, ImportRequest, ImportTimersRequest,
@@ -280,16 +279,16 @@ impl Dispatch for SystemDispatch {
     }
 
     fn call(&self, call: Call) -> Pending {
-        self.route(call, None)
+        self.route(call, Shares::default())
     }
 
-    fn call_in_turns(&self, call: Call, turns: Arc<Turns>) -> Pending {
-        self.route(call, Some(turns))
+    fn call_within(&self, call: Call, shares: Shares) -> Pending {
+        self.route(call, shares)
     }
 }
 
 impl SystemDispatch {
-    fn route(&self, call: Call, turns: Option<Arc<Turns>>) -> Pending {
+    fn route(&self, call: Call, shares: Shares) -> Pending {
         if call.endpoint.service == SERVICE {
             let node = self.0.clone();
             return Box::pin(async move {
@@ -305,10 +304,7 @@ impl SystemDispatch {
             return Box::pin(async move { reply(observer.trace_of_account(decode(&call.body)?).await?) });
         }
         let reads_settings = matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
-        let send = move |router: &dyn Dispatch| match turns {
-            Some(turns) => router.call_in_turns(call, turns),
-            None => router.call(call),
-        };
+        let send = move |router: &dyn Dispatch| router.call_within(call, shares);
         if reads_settings && !self.0.settings.replica().is_loaded() {
             let node = self.0.clone();
             return Box::pin(async move {

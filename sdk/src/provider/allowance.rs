@@ -1,10 +1,12 @@
 //! [`Allowance`], a limit on how much one account may use a service in a period, counted for the whole cluster.
+//!
+//! One [visitor](Cx::visitor) may spend only half of what is left, so that the account and other visitors keep the rest.
 
 use super::errors::millis;
 use crate::runtime::Run;
 use crate::settings::Setting;
 use crate::survey::{Measure, Observation};
-use crate::{Cx, Endpoint, Key, Read, Reason, Request, Result, Row, Time, Tx, View};
+use crate::{Cx, Endpoint, Key, Read, Reason, Request, Result, Row, Table, Time, Tx, View};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -16,6 +18,9 @@ pub const ALLOWANCE_USED: Reason = Reason::too_many("allowance_used");
 
 /// The amount spent in the current period. It expires when the period ends.
 pub(crate) static COUNTER: Row<u64> = Row::new("_allowance").expiring();
+/// What each visitor may still spend in this period, by their keyed digest. The key includes the limit, so that raising
+/// it helps at once.
+pub(crate) static SHARES: Table<(String, u64), u64> = Table::new("_allowance_shares").expiring();
 /// The limit that the account has reached, and when it last did so. It is kept for the doctor.
 pub(crate) static USED_UP: Row<(u64, Time)> = Row::new(USED_UP_NAME).expiring();
 pub(crate) const USED_UP_NAME: &str = "_allowance_used";
@@ -68,23 +73,30 @@ impl Allowance {
     /// Counts `amount` against the calling account, or fails with [`ALLOWANCE_USED`] and counts nothing. A retried
     /// handler counts again.
     pub async fn spend(&self, cx: &Cx, amount: u64) -> Result<()> {
-        self.send(cx, amount, self.limit(cx)?).await
+        self.send(cx, SpendRequest { amount, ..SpendRequest::default() }).await
     }
 
     /// Counts `amount` even if that exceeds the limit. Use it for a cost that is known only after the call.
     pub async fn add(&self, cx: &Cx, amount: u64) -> Result<()> {
-        self.send(cx, amount, u64::MAX).await
+        self.send(cx, SpendRequest { amount, is_owed: true, ..SpendRequest::default() }).await
     }
 
-    async fn send(&self, cx: &Cx, amount: u64, limit: u64) -> Result<()> {
-        let request = SpendRequest { setting: self.limit.key.into(), seconds: self.period.as_secs(), amount, limit };
+    async fn send(&self, cx: &Cx, request: SpendRequest) -> Result<()> {
+        let (limit, visitor) = (self.limit(cx)?, cx.visitor().as_deref().map(String::from));
+        let (setting, seconds) = (self.limit.key, self.period.as_secs());
+        let request = SpendRequest { setting: setting.into(), seconds, limit, visitor, ..request };
         // Use a separate request id. A handler's calls are identified by their order (P12), and this call is skipped on
         // a cache hit, which would change that order.
         let cx = cx.under(&format!(" allowance {}", crate::hex(&cx.node_context().random::<16>())));
         match cx.call_as(endpoint(self.service), request).await {
-            Ok(SpendResponse { wait_ms: None }) => Ok(()),
-            Ok(SpendResponse { wait_ms: Some(wait_ms) }) => {
-                let detail = format!("this account has reached its limit of {limit}, which {} sets", self.limit.key);
+            Ok(SpendResponse::Counted) => Ok(()),
+            Ok(SpendResponse::AboveLimit { wait_ms }) => {
+                let detail = format!("this account has reached its limit of {limit}, which {setting} sets");
+                Err(ALLOWANCE_USED.refuse(detail).retry_after_ms(wait_ms))
+            }
+            Ok(SpendResponse::AboveShare { wait_ms }) => {
+                let detail =
+                    format!("one visitor may use only half of what is left of the {limit} that {setting} sets");
                 Err(ALLOWANCE_USED.refuse(detail).retry_after_ms(wait_ms))
             }
             // Report `not_run` whether or not the usage was counted, because the work that it pays for has not started.
@@ -99,12 +111,22 @@ struct SpendRequest {
     seconds: u64,
     amount: u64,
     limit: u64,
+    visitor: Option<String>,
+    /// Whether the amount has been used already, and so counts even beyond a limit.
+    is_owed: bool,
 }
 
+/// `wait_ms` is the time until the next period.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-struct SpendResponse {
-    /// If the amount was not counted, the time until the next period.
-    wait_ms: Option<u32>,
+enum SpendResponse {
+    #[default]
+    Counted,
+    AboveLimit {
+        wait_ms: u32,
+    },
+    AboveShare {
+        wait_ms: u32,
+    },
 }
 
 impl Request for SpendRequest {
@@ -140,20 +162,29 @@ fn spend(tx: &mut Tx, request: SpendRequest) -> Result<SpendResponse> {
     let ends = period_end(tx.now(), request.seconds);
     // The request id is never used again after the call, so its reply need not be stored for long.
     tx.keep_reply_until(tx.now().plus(Duration::from_secs(300)));
-    let spent = tx.get_or_default(&COUNTER)?.saturating_add(request.amount);
-    update_report(tx, spent, request.limit, ends)?;
-    if spent > request.limit {
-        return Ok(SpendResponse { wait_ms: Some(millis(tx.now().until(ends))) });
+    let SpendRequest { amount, limit, is_owed, .. } = request;
+    let (before, wait_ms) = (tx.get_or_default(&COUNTER)?, millis(tx.now().until(ends)));
+    let spent = before.saturating_add(amount);
+    if spent > limit && !is_owed {
+        update_report(tx, spent, limit, ends)?;
+        return Ok(SpendResponse::AboveLimit { wait_ms });
     }
+    if let Some(visitor) = &request.visitor {
+        let (key, half) = ((crate::hex(&tx.keyed_digest(visitor.as_bytes())), limit), limit.saturating_sub(before) / 2);
+        // A new visitor gets at least one, so that the last of the allowance can be used too.
+        let share = tx.get_at(&SHARES, &key)?.map_or(half.max(1), |share| share.min(half));
+        if amount > share && !is_owed {
+            return Ok(SpendResponse::AboveShare { wait_ms });
+        }
+        tx.put_at_until(&SHARES, &key, &share.saturating_sub(amount), ends)?;
+    }
+    update_report(tx, spent, limit, ends)?;
     tx.put_until(&COUNTER, &spent, ends)?;
-    Ok(SpendResponse { wait_ms: None })
+    Ok(SpendResponse::Counted)
 }
 
 /// Records that the allowance is used up, or deletes that record once the operator has raised the limit.
 fn update_report(tx: &mut Tx, spent: u64, limit: u64, ends: Time) -> Result<()> {
-    if limit == u64::MAX {
-        return Ok(());
-    }
     let now = tx.now();
     if spent >= limit {
         tx.put_until(&USED_UP, &(limit, now), ends.max(now.plus(REPORTED_MIN)))?;

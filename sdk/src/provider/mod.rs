@@ -41,7 +41,7 @@ mod send;
 mod state;
 
 pub use allowance::{ALLOWANCE_USED, Allowance};
-pub(crate) use allowance::{COUNTER, USED_UP, USED_UP_NAME, observe_used_up, spend_endpoint};
+pub(crate) use allowance::{COUNTER, SHARES, USED_UP, USED_UP_NAME, observe_used_up, spend_endpoint};
 pub use check::{CheckRequest, CheckResponse};
 pub use errors::{
     PROVIDER_DOWN, PROVIDER_FAILED, PROVIDER_LIMITED, PROVIDER_NOT_FOUND, PROVIDER_REFUSED, PROVIDER_UNAUTHORIZED,

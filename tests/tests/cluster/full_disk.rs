@@ -98,6 +98,40 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
     anyhow::bail!("the disk never filled up")
 }
 
+#[tokio::test]
+async fn a_low_disk_stops_the_writes_of_end_users_but_not_signing_in_or_the_owner() -> Result<()> {
+    let (small, setup) = SmallDisk::mount(Setup::new(Verb::Start)?.arg("--groups=2"))?;
+    let node = setup.start().await?;
+    let owner = node.caller().new_account("shop").await?;
+    let tables = json!({"notes": {"schema": {"properties": {"text": {"type": "string"}}}, "rules": {"create": "true", "read": "true"}}});
+    owner.call("/v1/db/SetSchema", &json!({"database": "app", "tables": tables})).await?.done()?;
+    let token = json!({"account": "shop", "scopes": ["user", "db"]});
+    let token = node.caller().call_account("CreatePublishableToken", token).await?;
+    let page = Http::new(node.http(), token["secret"].as_str().map(String::from));
+    let note = json!({"table": "app/notes", "record": {"text": "hello"}});
+    page.call("/v1/db/Create", &note).await?.done()?;
+
+    let user = json!({"email": "ann@example.com", "password": "correct horse battery"});
+    wait::until("the disk to be low but not full", TIMEOUT, || async {
+        // A quarter of this disk is low, and an eighth is full. The node may still be allocating its files.
+        while_paused(&node, || small.fill(DISK / 4 - (4 << 20)))?;
+        wait::pass(Duration::from_millis(500)).await;
+        let is_low = page.call("/v1/db/Create", &note).await?.text().contains("end users can only read");
+        let owner_writes = owner.call("/v1/db/Create", &note).await?.code == 200;
+        Ok((is_low && owner_writes && page.call("/v1/user/SignUp", &user).await?.code == 200).then_some(()))
+    })
+    .await?;
+    page.call("/v1/db/Read", &json!({"table": "app/notes"})).await?.done()?;
+    node.check_no_panic()
+}
+
+/// Runs `work` while the node is stopped, so that it does not see the disk being filled completely.
+fn while_paused(node: &Node, work: impl FnOnce() -> Result<()>) -> Result<()> {
+    tests::signal(node.pid(), "STOP")?;
+    let worked = work();
+    tests::signal(node.pid(), "CONT").and(worked)
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space() -> Result<()> {
     let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2");

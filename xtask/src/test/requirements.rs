@@ -17,6 +17,7 @@ const REQUIREMENTS: &[Requirement] = &[
         &[
             "a_full_disk_loses_no_acknowledged_write",
             "a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space",
+            "a_low_disk_stops_the_writes_of_end_users_but_not_signing_in_or_the_owner",
             "a_read_only_data_directory_is_reported",
             "a_snapshot_that_does_not_fit_never_fills_the_disk",
             "a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffected",

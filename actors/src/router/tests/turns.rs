@@ -25,7 +25,8 @@ async fn the_calls_of_a_busy_accounts_handlers_are_throttled_while_another_accou
     // The shard's actor runs on this thread, so its commands stay in the mailbox until the test awaits something.
     let start = |_| {
         let call = TestNode::call_of("alice", &TwiceRequest { entity: "e".into(), by: 1 }, RequestId::None);
-        let mut handler = tokio::task::unconstrained(test_node.router.call_in_turns(call, busy.clone()));
+        let shares = crate::call::Shares { turns: Some(busy.clone()), visitor: None };
+        let mut handler = tokio::task::unconstrained(test_node.router.call_within(call, shares));
         assert!((&mut handler).now_or_never().is_none());
         handler
     };

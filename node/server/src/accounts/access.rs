@@ -264,7 +264,13 @@ impl Access {
                 (name, if may_finish { Route::of_finishing_code(installed) } else { Route::of_code(installed)? })
             }
         };
-        let guest = Arc::new(Guest { name, scopes: call.scopes.clone(), depth: call.depth, may_finish });
+        let guest = Arc::new(Guest {
+            name,
+            scopes: call.scopes.clone(),
+            depth: call.depth,
+            may_finish,
+            visitor: call.visitor.clone(),
+        });
         Ok(Caller::new(Proof::Guest { tenant, guest }).with_route(route))
     }
 
@@ -304,6 +310,15 @@ impl Access {
         let installed = self.tenants.as_ref().ok_or_else(unauthorized)?.installation(account).await?;
         let installed = installed.filter(|installed| !installed.is_removed).ok_or_else(Route::removed)?;
         installed.need(grant).map(|()| installed.name.clone())
+    }
+
+    /// Counts the bytes that a call writes for a visitor, or refuses the call with 429. The size of an upload through a
+    /// link is up to whoever has issued the link.
+    pub(crate) fn count_written(&self, caller: &Caller, bytes: usize) -> Result<(), Error> {
+        match caller.visitor().filter(|_| !matches!(caller.0, Proof::Anonymous { .. })) {
+            Some(visitor) => self.user_limits.count_written(caller.host(), visitor, bytes, Instant::now()),
+            None => Ok(()),
+        }
     }
 
     /// Fails if the account has reached any of its storage quotas.

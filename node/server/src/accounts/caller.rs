@@ -6,7 +6,7 @@ use super::end_users::sessions::{Session, SessionWatch};
 use super::installations::Route;
 use super::quota::{Share, charged_as};
 use super::refusals::{unauthorized, unverified};
-use super::tenant::{Snapshot, Tenant};
+use super::tenant::{Growth, Snapshot, Tenant};
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
 use super::{pause, scope};
 use actors::call::Call;
@@ -72,6 +72,8 @@ pub(super) struct Guest {
     pub depth: u32,
     /// Whether the call is admitted although the account is paused, so that a step that runs only once can finish.
     pub may_finish: bool,
+    /// The visitor for whom the code runs.
+    pub visitor: Option<Arc<str>>,
 }
 
 impl Caller {
@@ -176,6 +178,30 @@ impl Caller {
             Some(address) => user.ip(address.to_string()),
             None => user,
         }
+    }
+
+    /// Returns whether a user or an anonymous visitor has caused the call, also through deployed code.
+    pub(crate) fn is_for_visitor(&self) -> bool {
+        match &self.0 {
+            Proof::Root { .. } | Proof::Token { .. } => false,
+            Proof::Guest { guest, .. } => guest.visitor.is_some(),
+            Proof::Anonymous { .. } | Proof::EndUser { .. } => true,
+        }
+    }
+
+    /// Names that user, or the network of a visitor who is not signed in.
+    pub(crate) fn visitor(&self) -> Option<Arc<str>> {
+        if !self.is_for_visitor() {
+            return None;
+        }
+        if let Some(visitor) = self.guest().and_then(|guest| guest.visitor.clone()) {
+            return Some(visitor);
+        }
+        let name = match self.session() {
+            Some(session) => format!("user {}", session.user().id),
+            None => format!("network {:?}", self.address().map(guest::limit::network)),
+        };
+        Some(name.into())
     }
 
     /// Returns the nesting depth of this caller's calls, which is the number of function invocations that are waiting
@@ -284,8 +310,14 @@ impl Caller {
         }
         let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::system::SERVICE, "Metrics");
         let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
-        let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
+        let mut snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;
+        let endpoint = charged_as(call)?;
+        let mut growth = None;
+        if !endpoint.reads && !endpoint.frees && snapshot.account.quotas.iter().any(|quota| quota.bytes > 0) {
+            growth = Some(Box::pin(Growth::admit(tenant, call.body.len(), call.deadline)).await?);
+            snapshot = tenant.latest();
+        }
         let quotas = match self.0 {
             // Calls that wait for a worker may have used up the quotas of tokens.
             Proof::Token { .. } if self.2.code().is_some() => &tenant.guests,
@@ -294,11 +326,10 @@ impl Caller {
             Proof::EndUser { .. } => &tenant.end_users,
             Proof::Root { .. } | Proof::Anonymous { .. } => &tenant.visitors,
         };
-        let endpoint = charged_as(call)?;
         let lifted = self.may_finish().then(|| Box::new(pause::for_finishing_step(&snapshot.account)));
         let account = lifted.as_deref().unwrap_or(&snapshot.account);
         let mut share = Share::take(tenant, quotas, account, &endpoint, call.deadline).await?;
-        share.of_end_user = open;
+        (share.of_end_user, share.growth) = (open, growth);
         Ok(share)
     }
 

@@ -10,9 +10,9 @@ use super::api::{Account, STORAGE_QUOTA};
 use super::budgets::{Budget, Quotas};
 use super::end_users::limits::Open;
 use super::refusals::too_many;
-use super::tenant::Tenant;
+use super::tenant::{Growth, Tenant};
 use super::{SERVICE, storage};
-use actors::call::{Call, Dispatch, Pending};
+use actors::call::{Call, Dispatch, Pending, Shares};
 use actors::fairness::{Turn, Turns};
 use actors::system::outcome::OutcomeRequest;
 use guest::visit::VISIT;
@@ -44,6 +44,8 @@ pub struct Share {
     writes: bool,
     /// Counts the call against its end user's limit of open calls.
     pub(super) of_end_user: Option<Open>,
+    /// Counts the call's bytes as stored until the account has been measured again.
+    pub(super) growth: Option<Growth>,
 }
 
 impl Share {
@@ -65,6 +67,7 @@ impl Share {
             turn: None,
             writes: !endpoint.reads,
             of_end_user: None,
+            growth: None,
         };
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
         // Comparing two empty strings calls `memcmp` with unmapped addresses, which is slow on some processors.
@@ -113,11 +116,11 @@ impl Share {
         }
     }
 
-    /// Wraps `inside` for running a handler. The handler takes no fairness permit itself, but each call that it makes
-    /// does.
-    pub fn for_handler(&self, inside: Arc<dyn Dispatch>) -> Arc<dyn Dispatch> {
+    /// Wraps `inside` for running a handler or a stream. A handler takes no fairness permit itself, but each call that
+    /// it makes does.
+    pub fn for_handler(&self, inside: Arc<dyn Dispatch>, visitor: Option<Arc<str>>) -> Arc<dyn Dispatch> {
         match &self.turns {
-            Some(turns) => Arc::new(InTurns(inside, turns.clone())),
+            Some(turns) => Arc::new(Within(inside, Shares { turns: Some(turns.clone()), visitor })),
             None => inside,
         }
     }
@@ -128,12 +131,12 @@ impl Share {
     }
 }
 
-/// Dispatches handlers so that the calls they make use the fairness permits of the caller's account.
-struct InTurns(Arc<dyn Dispatch>, Arc<Turns>);
+/// Dispatches handlers within the shares of their caller.
+struct Within(Arc<dyn Dispatch>, Shares);
 
-impl Dispatch for InTurns {
+impl Dispatch for Within {
     fn call(&self, call: Call) -> Pending {
-        self.0.call_in_turns(call, self.1.clone())
+        self.0.call_within(call, self.1.clone())
     }
 }
 
@@ -165,6 +168,13 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     let mut endpoint = call.endpoint.clone();
     (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
     Ok(Cow::Owned(endpoint))
+}
+
+/// Returns whether a call stores what a visitor gives it. Code stores only through the calls that it makes, and
+/// signing in must always be possible.
+pub fn stores_content(endpoint: &Endpoint) -> bool {
+    let exempt = [Property::SignsIn, Property::ServesVisitors, Property::RunsPackage];
+    !endpoint.reads && !endpoint.frees && !exempt.into_iter().any(|property| endpoint.has(property))
 }
 
 /// Returns the kind under which an endpoint counts against the limits. A request to the public URL of a function or app

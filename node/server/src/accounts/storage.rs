@@ -11,8 +11,13 @@ use wire::Error;
 
 /// Returns whether the account has reached this storage quota, according to the last measurement.
 pub fn is_full(account: &Account, quota: &Quota) -> bool {
+    quota.bytes > 0 && room(account, quota) == 0
+}
+
+/// Returns how many bytes the account had left under this storage quota at the last measurement.
+pub fn room(account: &Account, quota: &Quota) -> u64 {
     let meant = account.stored.iter().filter(|stored| quota.service.is_empty() || stored.service == quota.service);
-    quota.bytes > 0 && meant.map(|stored| stored.bytes).sum::<i64>() >= quota.bytes
+    (quota.bytes - meant.map(|stored| stored.bytes).sum::<i64>()).max(0) as u64
 }
 
 /// Erases the data of an account that the registry has just marked as deleted.

@@ -224,7 +224,9 @@ fn say(before: DiskLevel, level: DiskLevel, free: u64, data: &Path) {
         DiskLevel::Low if before > DiskLevel::Low => {
             tracing::warn!(free, %data, "the disk accepts writes again, but is still nearly full")
         }
-        DiskLevel::Low => tracing::warn!(free, %data, "the disk is nearly full; delete data or add a node"),
+        DiskLevel::Low => {
+            tracing::warn!(free, %data, "the disk is nearly full, so end users cannot write; delete data or add a node")
+        }
         DiskLevel::Full => tracing::error!(
             free,
             %data,

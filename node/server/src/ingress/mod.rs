@@ -30,7 +30,7 @@ pub use resolved::ResolvedEndpoint;
 pub use scopes::check_for_code;
 
 use crate::accounts::end_users::streams::StreamUser;
-use crate::accounts::quota::{Share, charged_kind};
+use crate::accounts::quota::{Share, charged_kind, stores_content};
 use crate::accounts::{Access, Caller, end_users, installations, interceptor, workers};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
@@ -181,6 +181,9 @@ impl IngressState {
                 return Err(declared::refuse_as_stream());
             }
             let key = self.check(&resolved.endpoint, &body, active)?;
+            if caller.is_for_visitor() && stores_content(&resolved.endpoint) {
+                self.admit_visitors_write(&caller, body.len())?;
+            }
             Ok((user_entry.cloned(), key, self.gate.enter(counted, body.len())?))
         });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
@@ -215,12 +218,12 @@ impl IngressState {
             if let Some(target) = target {
                 Box::pin(interceptor::record_first(&dispatcher, &caller, &call, target)).await;
             }
-            let dispatcher = match &share {
-                Some(share) if runs_as == Kind::Handler => share.for_handler(dispatcher),
-                _ => dispatcher,
-            };
             let user = (runs_as == Kind::Stream && caller.is_end_user())
                 .then(|| Box::new(StreamUser::new(caller.end_user(), &call, dispatcher.clone())));
+            let dispatcher = match (&share, runs_as) {
+                (Some(share), Kind::Handler | Kind::Stream) => share.for_handler(dispatcher, caller.visitor()),
+                _ => dispatcher,
+            };
             let pending = match query {
                 Some(query) => shortcut::run(&dispatcher, share.as_mut(), query, call).left_future(),
                 None => interceptor::dispatch(&dispatcher, &meter, &caller, user_entry, call, key).right_future(),
@@ -244,6 +247,15 @@ impl IngressState {
                 }
             })
         }
+    }
+
+    /// Keeps visitors from filling the disk. What is left of a low disk is for signing in and for the accounts' owners.
+    fn admit_visitors_write(&self, caller: &Caller, bytes: usize) -> Result<(), Error> {
+        if self.status.is_disk_low() {
+            let detail = "the disk is nearly full, so end users can only read, delete and sign in";
+            return Err(reasons::DISK_FULL.refuse(detail).retry_after_ms(5000));
+        }
+        self.access.count_written(caller, bytes)
     }
 
     /// Checks that the caller may call the endpoint. Returns the service's function for end users, if that must run

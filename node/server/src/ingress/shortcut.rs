@@ -33,7 +33,7 @@ pub(super) async fn run(
     if let Some(share) = share {
         // This returns the query's fairness permit, because each further step takes one of its own.
         share.take_turn(Kind::Handler, deadline).await;
-        dispatcher = share.for_handler(dispatcher);
+        dispatcher = share.for_handler(dispatcher, None);
     }
     dispatcher.call(call_to(accounts::callable(shortcut.finish.clone()), body.0)).await.map_err(as_own)
 }

@@ -4,8 +4,7 @@ use super::*;
 use crate::accounts::private::SnapshotResponse;
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::testing::{self, BalanceRequest, Fake, credited, ingress};
-use actors::call::Pending;
-use actors::fairness::Turns;
+use actors::call::{Pending, Shares};
 use services::{cache, db};
 use std::sync::Mutex;
 use std::time::Instant;
@@ -42,7 +41,7 @@ async fn a_field_outside_its_limits_is_rejected_before_dispatch() {
 }
 
 /// A fake runtime that answers every call with an empty account snapshot. It records the handlers that are dispatched
-/// with [`Turns`], which limit an account's share of a busy node.
+/// with turns, which limit an account's share of a busy node.
 #[derive(Default)]
 struct TurnRecorder(Mutex<Vec<&'static str>>);
 
@@ -52,8 +51,8 @@ impl Dispatch for TurnRecorder {
         Box::pin(std::future::ready(reply))
     }
 
-    fn call_in_turns(&self, call: Call, _: Arc<Turns>) -> Pending {
-        self.0.lock().unwrap().push(call.endpoint.name);
+    fn call_within(&self, call: Call, shares: Shares) -> Pending {
+        self.0.lock().unwrap().extend(shares.turns.map(|_| call.endpoint.name));
         self.call(call)
     }
 }

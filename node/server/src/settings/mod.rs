@@ -32,7 +32,7 @@ fn node_settings() -> Vec<&'static Setting> {
         crate::backups::SETTINGS.into(),
         crate::domains::SETTINGS.into(),
         vec![&replacement::REPLACE_AFTER],
-        vec![&limits::CALLS_PER_SECOND, &limits::SIGN_INS_PER_MINUTE],
+        vec![&limits::CALLS_PER_SECOND, &limits::MIB_PER_DAY, &limits::SIGN_INS_PER_MINUTE],
         // The rate limits of external providers.
         vec![&sdk::provider::RATE_LIMITS],
         // Outbound connections.

@@ -87,6 +87,10 @@ impl Status for Readiness {
     fn active_format(&self) -> Format {
         self.node.active_format()
     }
+
+    fn is_disk_low(&self) -> bool {
+        self.node.is_disk_low()
+    }
 }
 
 #[cfg(test)]

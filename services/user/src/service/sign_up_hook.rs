@@ -92,6 +92,8 @@ async fn call(cx: &Cx, service: &str, endpoint: &str, attempt: &str, request: Va
         // The rest of the time is for creating the user.
         time: cx.time_left().map_or(TIME_MAX, |left| TIME_MAX.min(left * 3 / 4)),
         release: None,
+        // A sign-up must work even while the writes of end users are refused.
+        visitor: None,
     };
     let reply = gateway.0.call(call).await.map_err(wire::Error::without_details)?;
     serde_json::from_str(&reply).map_err(|why| SIGN_UP_CHECK_FAILED.because(format!("its reply is not JSON: {why}")))

@@ -4,6 +4,7 @@ mod every_endpoint;
 mod mail;
 mod recent_calls;
 mod retries;
+mod shares;
 mod sign_in;
 mod tokens;
 

@@ -26,6 +26,14 @@ pub static SIGN_INS_PER_MINUTE: Setting = Setting::number(
 )
 .default("30");
 
+pub static MIB_PER_DAY: Setting = Setting::number(
+    "end_users.mib_per_day",
+    "The most MiB per day that a node lets one end user write, or one address before sign-in, also through deployed \
+     code. 0 means no limit.",
+)
+.default("1024");
+
+const DAY: Duration = Duration::from_secs(86_400);
 /// The most calls and streams that one user or address can have open on a node.
 const OPEN_MAX: u32 = 128;
 /// The most users and addresses that a node keeps counts for. Beyond it, new ones are refused.
@@ -37,6 +45,8 @@ enum Counted {
     User(Arc<str>),
     Address(Option<IpAddr>),
     SignIns(Option<IpAddr>),
+    /// The bytes that are written for a [visitor](sdk::Cx::visitor).
+    Written(Arc<str>),
 }
 
 /// The account, and the user or address whose calls are counted.
@@ -95,6 +105,26 @@ impl Limits {
         count.open += 1;
         Ok(Open(self.clone(), key))
     }
+
+    /// Counts the bytes of a write, or refuses it with 429.
+    pub fn count_written(
+        &self,
+        account: &Arc<str>,
+        visitor: Arc<str>,
+        bytes: usize,
+        now: Instant,
+    ) -> Result<(), Error> {
+        let mib = self.settings.number(&MIB_PER_DAY)?;
+        if mib == 0 {
+            return Ok(());
+        }
+        let cost = DAY.mul_f64(bytes as f64 / (1 << 20) as f64 / mib as f64);
+        let mut counts = lock(&self.counts);
+        let taken = counts.get(&(account.clone(), Counted::Written(visitor)), now)?.take(cost, DAY, now);
+        taken.map_err(|wait_ms| {
+            too_many(format!("an end user may write {mib} MiB a day ({})", MIB_PER_DAY.key), wait_ms)
+        })
+    }
 }
 
 impl Counts {
@@ -114,10 +144,15 @@ impl Count {
     /// Uses up one call of an allowance of `most` calls per `period`. The whole allowance may be used in one burst.
     fn spend(&mut self, most: u64, period: Duration, what: &str, now: Instant) -> Result<(), Error> {
         let Some(cost) = period.checked_div(u32::try_from(most).unwrap_or(u32::MAX)) else { return Ok(()) };
+        self.take(cost, period, now).map_err(|wait_ms| too_many(format!("an end user may make {most} {what}"), wait_ms))
+    }
+
+    /// Uses up the part of the allowance that refills in `cost`, or returns how many milliseconds that must wait.
+    fn take(&mut self, cost: Duration, period: Duration, now: Instant) -> Result<(), u32> {
         let refilled = self.refilled.max(now) + cost;
         let wait = refilled.saturating_duration_since(now + period);
         if !wait.is_zero() {
-            return Err(too_many(format!("an end user may make {most} {what}"), wait.as_millis() as u32 + 1));
+            return Err(wait.min(period).as_millis() as u32 + 1);
         }
         self.refilled = refilled;
         Ok(())
@@ -170,6 +205,16 @@ mod tests {
         assert_eq!(admitted(&limits, "ann", "192.0.2.1", &login, now), 0);
         assert_eq!(admitted(&limits, "bob", "192.0.2.1", &Endpoint::of::<user::LogoutRequest>(), now), 100);
         assert_eq!(admitted(&limits, "", "192.0.2.1", &login, now + Duration::from_secs(4)), 2);
+    }
+
+    #[test]
+    fn each_visitor_may_write_a_gibibyte_a_day() {
+        let (limits, now) = (Limits::default(), Instant::now());
+        let written_mib = |visitor: &str, now| {
+            (0..2000).filter(|_| limits.count_written(&"shop".into(), visitor.into(), 1 << 20, now).is_ok()).count()
+        };
+        assert_eq!([written_mib("ann", now), written_mib("bob", now)], [1024, 1024]);
+        assert_eq!(written_mib("ann", now + DAY / 4), 256);
     }
 
     #[test]

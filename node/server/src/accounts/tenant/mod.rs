@@ -8,6 +8,7 @@ mod installations;
 mod size;
 
 pub(crate) use installations::connect_egress;
+pub(super) use size::Growth;
 
 use super::api::{Account, IssuedToken, NOT_FOUND};
 use super::budgets::Quotas;
@@ -94,6 +95,7 @@ pub struct Tenant {
     pub end_users: Quotas,
     /// Whether the account may have written since its storage was last measured.
     pub(super) wrote: AtomicBool,
+    writes: size::Writes,
     installed: installations::Cache,
     used: AtomicBool,
     snapshot: watch::Sender<Arc<Snapshot>>,
@@ -188,6 +190,7 @@ impl Tenants {
             guests: Quotas::new("guests", &activity),
             end_users: Quotas::new("end_users", &activity),
             wrote: AtomicBool::new(true),
+            writes: size::Writes::default(),
             installed: Default::default(),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),

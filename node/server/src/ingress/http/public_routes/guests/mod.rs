@@ -213,7 +213,7 @@ async fn serve(
     headers::keep_trace_state(&parts.headers, caller.host(), &ingress.calls.trace_states);
     observed.describe_visit(&owned.name, parts.method.as_str(), rest);
     observed.set_user(user.as_ref().map_or("", |user| user.id.as_str()));
-    let trace = observed.context();
+    let (trace, caller) = (observed.context(), caller.with_address(client(ingress, parts)));
     let (body, unread) = match unserved.take() {
         Some(Unserved::Arriving(body)) => upload::start(ingress, &parts.headers, body).await?,
         Some(Unserved::Whole(body)) => (body, None),
