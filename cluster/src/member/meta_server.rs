@@ -3,7 +3,7 @@
 use super::{Member, MemberState, decode, encode, epoch, now_ns};
 use crate::group::Group;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::meta::{Meta, MetaError, controller, desired_state, differences, replication, update};
+use crate::meta::{Meta, MetaError, NodeRow, controller, desired_state, differences, replication, update};
 use bytes::Bytes;
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
@@ -45,18 +45,7 @@ impl MemberState {
                 }
                 Err(answer) => answer,
             },
-            MetaRequest::Register(row) => {
-                let node = row.node;
-                let registered = self.update(move |meta| match meta.removed.contains(&node) {
-                    true => Ok(()),
-                    false => controller::register(meta, row).and_then(|()| controller::plan(meta)),
-                });
-                match registered.await {
-                    Ok(((), meta)) if meta.removed.contains(&node) => self.removal(node),
-                    Ok(((), meta)) => MetaResponse::Registered(meta),
-                    Err(answer) => answer,
-                }
-            }
+            MetaRequest::Register(row) => self.register(row).await.unwrap_or_else(|answer| answer),
             MetaRequest::Lost(node) => {
                 let lost = self.update(move |meta| {
                     let floor = meta.topology.next_replica;
@@ -102,6 +91,41 @@ impl MemberState {
             MetaRequest::Survey { evict } => self.survey(&evict).await,
             MetaRequest::Evict { eviction, meta } => self.apply_eviction(eviction, &meta).await,
             MetaRequest::Report(_) | MetaRequest::Overview => self.redirect(),
+        }
+    }
+
+    async fn register(&self, row: NodeRow) -> Result<MetaResponse, MetaResponse> {
+        let (node, meta) = (row.node, self.current_meta());
+        let needs_proof =
+            self.leads_meta() && !meta.removed.contains(&node) && controller::replaces_member(&meta, &row);
+        if needs_proof {
+            self.check_address(&row).await?;
+        }
+        let registered = self.update(move |meta| {
+            let may_register = needs_proof || !controller::replaces_member(meta, &row);
+            if may_register && !meta.removed.contains(&node) {
+                controller::register(meta, row)?;
+                controller::plan(meta)?;
+            }
+            Ok(may_register)
+        });
+        Ok(match registered.await? {
+            (_, meta) if meta.removed.contains(&node) => self.removal(node),
+            (true, meta) => MetaResponse::Registered(meta),
+            (false, _) => MetaResponse::NotYet("another node has just registered at this node's address".into()),
+        })
+    }
+
+    /// Fails unless the node's address leads to that node. A removal cannot be undone, so an equal address is not enough.
+    async fn check_address(&self, NodeRow { node, listen, .. }: &NodeRow) -> Result<(), MetaResponse> {
+        match self.network.node_at(listen).await {
+            Ok(found) if found == *node => Ok(()),
+            Ok(found) => Err(MetaResponse::Refused(format!(
+                "{found} is running at {listen}: give this node an address of its own with --advertise"
+            ))),
+            Err(why) => Err(MetaResponse::NotYet(format!(
+                "this node advertises a member's address, {listen}, and the meta leader cannot reach it there: {why}"
+            ))),
         }
     }
 

@@ -142,8 +142,8 @@ pub async fn open(
     opened.unwrap_or_else(|_| Err(ConnectError::Failed(format!("no connection within {DIAL_WITHIN:?}: {cause}"))))
 }
 
-/// Opens a one-shot connection to whichever node is at an address.
-pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, ConnectError> {
+/// Opens a one-shot connection to whichever node is at an address, and returns it with that node's id.
+pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<(Link, NodeId), ConnectError> {
     let opening = async {
         let mut link = Link::new(dial(address.to_string()).await?);
         let Me { cluster, node, incarnation, formats } = *me;
@@ -157,8 +157,8 @@ pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, Con
                 _ => Ok(()),
             }
         };
-        hello::dialled(&mut link, &ours, check_hello).await?;
-        Ok(link)
+        let theirs = hello::dialled(&mut link, &ours, check_hello).await?;
+        Ok((link, theirs.node))
     };
     match timeout(DIAL_WITHIN, opening).await {
         Ok(opened) => opened,

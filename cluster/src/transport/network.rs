@@ -143,6 +143,13 @@ impl Network {
         answer
     }
 
+    /// Dials `address`, and returns the id of the node of this cluster that answers there.
+    pub async fn node_at(&self, address: &str) -> Result<NodeId, String> {
+        let me = Me::asking(self.shared.me.cluster, self.shared.me.formats);
+        let opened = dial::to_address(&self.shared.dial, address, &me).await;
+        opened.map(|(_, node)| node).map_err(|why| why.to_string())
+    }
+
     /// Sends a snapshot as soon as the node can receive it, and waits until it is accepted. Urgent snapshots go first.
     pub async fn snapshot(&self, to: NodeId, urgent: bool, snapshot: OutgoingSnapshot) -> Result<(), CallError> {
         let peer = self.shared.reachable(to).ok_or_else(|| no_address(to))?;

@@ -47,7 +47,7 @@ pub(super) async fn ask_over(
         return Err(CallError::NotSent(format!("the call has {} bytes; the limit is {BODY_BYTES_MAX}", body.len())));
     }
     let mut link = match timeout_at(deadline.into(), dial::to_address(dial, address, &me)).await {
-        Ok(Ok(link)) => link,
+        Ok(Ok((link, _))) => link,
         Ok(Err(why)) => return Err(CallError::NotSent(format!("{address}: {why}"))),
         Err(_) => return Err(CallError::NotSent(format!("{address}: no connection in time"))),
     };

@@ -172,3 +172,19 @@ async fn an_invalid_join_list_is_a_usage_error() -> Result<()> {
     // With `--expect 1`, a single node forms a cluster immediately.
     Setup::new(Verb::Start)?.arg("--expect").arg("1").start().await?.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_node_that_advertises_the_address_of_a_running_member_is_refused_and_removes_nobody() -> Result<()> {
+    let founder = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
+    let address = founder.listen().to_string();
+    let setup = Setup::new(Verb::Start)?.arg("--join").arg(&address).arg("--advertise").arg(&address);
+    let mut copy = setup.arg("--secret-file").arg(founder.data().join("secret")).spawn()?;
+    let exit = copy.ended(TIMEOUT).await?;
+    ensure!(exit.stderr.contains(&format!("n1 is running at {address}")), "{}", exit.stderr);
+
+    copy.setup.set("--advertise", copy.listen().to_string());
+    copy.restart().await?;
+    let nodes = tests::backups::run_cli(&founder, &["nodes"])?.out;
+    ensure!(nodes.contains("n1") && nodes.contains("n2") && !nodes.contains("leav"), "{nodes}");
+    founder.check_no_panic()
+}

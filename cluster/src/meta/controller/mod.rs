@@ -92,10 +92,20 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns whether registering `row` would remove a member, because it is a new node at that member's address. The
+/// caller must then know that the address leads to the new node.
+pub fn replaces_member(meta: &Meta, row: &NodeRow) -> bool {
+    meta.node(row.node).is_none() && meta.nodes.iter().any(|member| has_address_of(member, row))
+}
+
+fn has_address_of(member: &NodeRow, new: &NodeRow) -> bool {
+    !member.listen.is_empty() && member.listen == new.listen
+}
+
 /// Starts the removal of any node that is registered at the same address as the node `new`. A new node at an old
 /// address means that the machine's disk was replaced.
 fn replace_former_self(meta: &mut Meta, new: &NodeRow) {
-    for former in meta.nodes.iter().filter(|row| !row.listen.is_empty() && row.listen == new.listen) {
+    for former in meta.nodes.iter().filter(|member| has_address_of(member, new)) {
         meta.duties.insert(former.node, DesiredState::Leave);
         if meta.active >= Format::V4 {
             meta.absent.entry(former.node).or_insert(Absence::Down);
