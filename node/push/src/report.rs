@@ -81,6 +81,8 @@ impl<'a> Report<'a> {
             self.show("renew", &path, &step.details, "")?;
         } else if let Some(verb) = step.action.verb() {
             let access = access::changes(step).into_iter().filter(|_| self.verbosity == Verbosity::DryRun);
+            // The URL of a new function shows that it is public.
+            let access = access.filter(|_| step.entry.kind != Kind::Function || step.action == Action::Update);
             let access: Vec<_> = access.map(|change| change.line).collect();
             self.change(verb, &path, &[step.details.clone(), access].concat(), &entry.url)?;
         }

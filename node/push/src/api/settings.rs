@@ -38,6 +38,10 @@ pub fn read_file_rules(kind: Kind) -> Query<Nothing, RuleList> {
     query(if kind == Kind::Images { "image.ReadRules" } else { "space.ReadRules" })
 }
 
+pub fn files(kind: Kind) -> Listing<Both<ByPrefix, Limit>, Object> {
+    if kind == Kind::Images { listing("image.List", "images") } else { listing("space.List", "objects") }
+}
+
 pub fn set_file_rules(kind: Kind) -> Command<RuleList> {
     command(if kind == Kind::Images { "image.SetRules" } else { "space.SetRules" })
 }

@@ -142,7 +142,7 @@ impl Pusher<'_> {
     fn review(&self, plan: &Plan) -> Result<()> {
         let Pusher { api, asked, report, .. } = *self;
         let mut risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
-        risks.extend(review::removed_fields::risks(api, report, plan));
+        risks.extend(review::removed_fields::risks(api, plan));
         // One flag overrides all objections, so a refusal must list them all.
         let objections = plan.objections.iter().chain(&risks);
         if !asked.force && (!plan.objections.is_empty() || (!risks.is_empty() && !asked.dry_run)) {
@@ -223,8 +223,8 @@ fn waits_for_address(step: &Step) -> bool {
 }
 
 /// Lets `--watch` go on without its migrations, because a file is saved many times before it is finished. It refuses if
-/// they would later convert what the new code has written, or miss the values of a dropped field. A package gets no
-/// new code without its migrations, so its callers must not change either.
+/// they would later convert what the new code has written, or miss the values of a dropped field, or if new rules
+/// would apply to records that they have not changed yet. A package gets no new code without its migrations, so its callers must not change either.
 fn postpone(migrations: Vec<Migration>, steps: &[Step], report: &Report) -> Result<()> {
     let waits = "waits for a push without --watch";
     let refuse = |what: &str| {
@@ -235,13 +235,12 @@ fn postpone(migrations: Vec<Migration>, steps: &[Step], report: &Report) -> Resu
     }
     let changed = steps.iter().filter(|step| step.action == Action::Update && !step.entry.kind.has_code());
     let has_new_rules = changed.flat_map(access::changes).any(|change| change.grants.is_some());
-    let effect = if has_new_rules { ", but the new rules apply now, to records that it has not changed" } else { "" };
     let drops = steps.iter().any(|step| step.is_change() && step.entry.drops().next().is_some());
     for Migration { path, code, .. } in migrations {
-        if drops || matches!(code, MigrationCode::Conversion(_)) {
+        if drops || has_new_rules || matches!(code, MigrationCode::Conversion(_)) {
             return refuse(&path);
         }
-        report.warn(&format!("{path} {waits}{effect}"));
+        report.warn(&format!("{path} {waits}"));
     }
     Ok(())
 }

@@ -217,13 +217,13 @@ impl Code {
         self
     }
 
-    /// Returns whether work starts by itself. Such a function has a public URL only if it asks for one.
     /// Returns whether the code may call a service or read a secret.
     pub(crate) fn has_privileges(&self) -> bool {
         self.scopes.iter().any(|scope| scope != "none")
             || self.env.values().any(|value| value.starts_with(guest::settings::SECRET_PREFIX))
     }
 
+    /// Returns whether work starts by itself. Such a function has a public URL only if it asks for one.
     pub(crate) fn has_trigger(&self) -> bool {
         !self.topic.is_empty() || !self.schedule.trim().is_empty()
     }

@@ -118,4 +118,10 @@ impl Code {
     pub(crate) fn is_declared_trigger(&self) -> bool {
         *self.entrypoint == MAIN_ENTRYPOINT && (changes::is_topic(&self.topic) || !self.schedule.is_empty())
     }
+
+    /// Returns whether both are declared triggers, and no operation on a record wakes both.
+    pub(crate) fn has_other_operations_than(&self, other: &Code) -> bool {
+        let Some((own, others)) = self.env.get(OPS_VARIABLE).zip(other.env.get(OPS_VARIABLE)) else { return false };
+        !OPS.into_iter().any(|op| own.contains(op) && others.contains(op))
+    }
 }

@@ -6,7 +6,7 @@ use crate::model::database::{CLOSED_RULE, Database, Table};
 use crate::model::kind::Kind;
 use crate::model::notes::digest;
 use crate::model::spec::{Code, Endpoint, FileRule, FileRules, Interface, Spec};
-use crate::model::step::{Action, Step};
+use crate::model::step::Step;
 use std::collections::BTreeSet;
 
 const NOBODY: &str = "no end user";
@@ -15,7 +15,8 @@ const USERS: &str = "every signed-in user";
 
 pub struct AccessChange {
     pub line: String,
-    /// The digests of what the change ends and of what it grants. Access for nobody has none.
+    /// The digests of what the change ends and of what it grants. Access for nobody has none, and a change of what was
+    /// open to anybody grants nothing.
     pub ends: Option<String>,
     pub grants: Option<String>,
 }
@@ -32,7 +33,10 @@ pub fn changes(step: &Step) -> Vec<AccessChange> {
         Kind::Files | Kind::Images => found.files(both.map(Spec::file_rules)),
         Kind::Installation => found.grants(both.map(|it| it.installation().grants.iter().collect())),
         Kind::Api => found.endpoints(both.map(Spec::api)),
-        Kind::Function if step.action == Action::Update => found.add("call it", both.map(Spec::code).map(callers)),
+        Kind::Function => {
+            let exists = [entry.live.is_some(), !step.action.is_removal()];
+            found.add("call it", [0, 1].map(|at| if exists[at] { callers(both[at].code()) } else { NOBODY.into() }));
+        }
         _ => {}
     }
     found.all
@@ -51,8 +55,11 @@ impl Changes<'_> {
     fn push(&mut self, line: String, subject: &str, both: [String; 2]) {
         let entry = &self.step.entry;
         let id = |who: &str| digest(to_json(&(entry.kind.id(), &entry.name, subject, who)))[..10].to_string();
+        let was_open = both[0] == ANYBODY;
         let [ends, grants] = both.map(|who| (who != NOBODY).then(|| id(&who)));
-        self.all.extend((ends != grants).then_some(AccessChange { line, ends, grants }));
+        if ends != grants {
+            self.all.push(AccessChange { line, ends, grants: grants.filter(|_| !was_open) });
+        }
     }
 
     fn rules(&mut self, table: &str, [old, new]: [&Table; 2]) {

@@ -148,21 +148,31 @@ pub fn nest(step: &mut Step, mut steps: Vec<Step>) {
     step.inner = steps;
 }
 
-/// Warns if the file no longer lists an installation that another one calls, or that seems to have been renamed.
+/// Warns if the file no longer lists an installation that another one calls.
 pub fn warn_of_unlisted(project: &Project, steps: &mut [Step]) {
     let installations = steps.iter_mut().filter(|step| step.entry.is_installation());
     let (unlisted, others): (Vec<_>, Vec<_>) =
         installations.partition(|step| !project.file.root.services.contains_key(&step.entry.name[0]));
     for Step { entry: old, .. } in unlisted.into_iter().filter(|step| step.entry.live.is_some()) {
         for other in &others {
-            let (name, source) = (&other.entry.name[0], other.declared.source.typed());
+            let name = &other.entry.name[0];
             if other.entry.spec.installation().may_call(&old.name[0]) {
                 old.warnings.push(format!("{name} has a grant to call it, and gets 404 from now on"));
             }
-            if other.action == Action::Create && source.is_some() && source == old.note.declared.source.typed() {
-                old.warnings
-                    .push(format!("its data does not move to {name}, because an installation cannot be renamed"));
-            }
         }
     }
+}
+
+/// Describes each installation that seems to have been renamed, and would start without its data.
+pub fn renamed(steps: &[Step]) -> Vec<String> {
+    let with = |action: Action| steps.iter().filter(move |step| step.entry.is_installation() && step.action == action);
+    let describe = |new: &Step| {
+        let source = new.declared.source.typed()?;
+        let old = with(Action::Remove).find(|old| old.entry.note.declared.source.typed() == Some(source))?;
+        let (old, new) = (dotted(&old.entry.path), &new.entry.name[0]);
+        Some(format!(
+            "{old}: its data does not move to {new}, because an installation cannot be renamed. Keep its name"
+        ))
+    };
+    with(Action::Create).filter_map(describe).collect()
 }

@@ -7,7 +7,7 @@
 pub mod access;
 mod api;
 mod entry;
-mod installation;
+pub mod installation;
 mod kinds;
 mod migrations;
 pub mod planner;

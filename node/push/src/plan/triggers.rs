@@ -64,7 +64,10 @@ pub fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
 /// Returns the code that loses the topic which `new` gets, unless other code takes over its group.
 fn former_reader<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
     let topic = Some(gained(new)?);
-    let losers = || steps.iter().copied().filter(|old| lost(old) == topic);
+    let may_be_replaced = |old: &&Step| {
+        old_group(old) == new_group(new) || !old.entry.old().code().has_other_operations_than(new.entry.spec.code())
+    };
+    let losers = || steps.iter().copied().filter(|old| lost(old) == topic).filter(may_be_replaced);
     let has_heir = |old: &Step| steps.iter().any(|it| gained(it) == topic && new_group(it) == old_group(old));
     losers().find(|old| old_group(old) == new_group(new)).or_else(|| losers().find(|old| !has_heir(old)))
 }
@@ -101,6 +104,28 @@ pub fn objections(steps: &[Step]) -> Vec<String> {
         if let Some(other) = steps.iter().find(|it| is_rival(it) && new_group(it) == group) {
             let other = dotted(&other.entry.path);
             found.push(format!("{path} and {other} share the group {group}, so only one of them gets its events"));
+        }
+    }
+    found
+}
+
+/// Describes each webhook that moves to another group of its topic. For a while, both groups would deliver each event.
+pub fn renamed_webhooks(steps: &[Step]) -> Vec<String> {
+    let groups = || steps.iter().filter(|step| step.entry.kind == Kind::Group && step.is_change());
+    let mut found = vec![];
+    for Step { entry: new, .. } in groups().filter(|step| !step.action.is_removal()) {
+        let url = &new.spec.group().webhook_url;
+        let is_gained = !url.is_empty() && **url != *new.old().group().webhook_url;
+        let loses_it = |Step { entry: old, action, .. }: &&Step| {
+            let is_kept = !action.is_removal() && *old.spec.group().webhook_url == **url;
+            old.name[0] == new.name[0] && *old.old().group().webhook_url == **url && !is_kept
+        };
+        if let Some(old) = groups().find(loses_it).filter(|_| is_gained) {
+            let [old, new] = [&old.entry, new].map(|entry| dotted(&entry.path));
+            found.push(format!(
+                "{new} has the URL of {old}, but does not continue where that group stops, so events during the switch \
+                 reach the URL twice. Keep the group's name"
+            ));
         }
     }
     found

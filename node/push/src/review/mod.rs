@@ -12,4 +12,5 @@ mod results;
 pub mod rollback;
 mod survey;
 mod tested;
+mod uncovered;
 mod waiting;

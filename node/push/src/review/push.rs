@@ -1,18 +1,18 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{adoption, drops, outdated, pinned, results, survey};
+use super::{adoption, drops, outdated, pinned, results, survey, uncovered};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
 use crate::model::step::{Action, Step};
-use crate::plan::triggers;
+use crate::plan::{installation, triggers};
 use crate::report::Report;
 use std::collections::BTreeMap;
 
-/// Returns how the push could lose values, do work twice, or give new code records that it would misread.
+/// Returns how the push could lose or leak values, do work twice, or give new code records that it would misread.
 pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
-    let of_step = |Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
+    let of_step = |step @ Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
         Kind::Database => drops::objections(api, entry, migrations)
             .into_iter()
             .chain(adoption::reopened_rules(entry))
@@ -21,10 +21,13 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
             .chain(results::objection(api, entry, migrations))
             .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
+        Kind::Files | Kind::Images => uncovered::objections(api, step),
         _ => vec![],
     };
     let mut found: Vec<String> = steps.iter().flat_map(of_step).collect();
     found.extend(triggers::objections(steps));
+    found.extend(triggers::renamed_webhooks(steps));
+    found.extend(installation::renamed(steps));
     let readers = outdated::readers(api, report, steps, migrations);
     let pinned = pinned::objections(api, steps, migrations);
     // The work that waits for a held table cannot finish before this push does.

@@ -1,5 +1,5 @@
 //! Finds the properties that leave a table's schema without `renamed` or `dropped`, although records hold them. That
-//! happens when an account skips the release that declared the change, and the new code then misses their values.
+//! happens with a plain rename, or when an account skips the release that declared the change, and the new code then misses their values.
 
 use crate::api::calls::Reader;
 use crate::fetch::tables::may_have;
@@ -9,17 +9,16 @@ use crate::model::json_schema::{normalised, properties};
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
 use crate::model::step::{Action, Plan, Step};
-use crate::report::Report;
 
-/// Returns the findings that need `--force`, and warns of the others.
-pub fn risks(api: &Reader, report: &Report, plan: &Plan) -> Vec<String> {
-    let warnings = find(api, &plan.steps, &plan.pending.migrations);
-    let mut risks = vec![];
+pub fn risks(api: &Reader, plan: &Plan) -> Vec<String> {
+    // The project's own script may move the values.
+    let has_script = plan.pending.migrations.iter().any(|migration| migration.converter().is_none());
+    let own = if has_script { vec![] } else { find(api, &plan.steps, &plan.pending.migrations) };
+    let mut risks = Vec::from_iter(own.iter().map(|why| format!("{why}. Declare which of the two it is")));
     for step in plan.steps.iter().filter(|step| step.entry.is_installation()) {
         let found = find(&api.inside(&step.entry.name[0]), &step.inner, &step.migrations);
         risks.extend(found.iter().map(|why| format!("{why}. First push the version of the package that declares it")));
     }
-    warnings.iter().for_each(|why| report.warn(why));
     risks
 }
 

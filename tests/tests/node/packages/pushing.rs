@@ -256,7 +256,7 @@ async fn a_killed_push_keeps_the_old_interface_and_the_next_one_finishes_it() ->
 }
 
 #[tokio::test]
-async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one() -> Result<()> {
+async fn a_new_name_needs_force_and_gets_a_warning_about_the_callers_of_the_old_one() -> Result<()> {
     let node = node().await?;
     let host = host(&node, "renamed").await?;
     add(&host, "a-one", &[("commons.toml", FIRST), ("api.js", &api("v1"))], &[])?;
@@ -264,7 +264,8 @@ async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one(
     let file = std::fs::read_to_string(host.folder.join("commons.toml"))?;
     host.write("commons.toml", file.replace("services.a-one", "services.a-new"))?;
     std::fs::rename(host.folder.join("services/a-one"), host.folder.join("services/a-new"))?;
-    for command in ["push --dry-run", "push --prune"] {
+    assert_has(&host.refused("push")?, &["its data does not move to a-new", "--force"]);
+    for command in ["push --dry-run", "push --prune --force"] {
         assert_has(&host.run(command)?.err, &["its data does not move to a-new", "a-two has a grant to call it"]);
     }
     node.check_no_panic()

@@ -146,6 +146,48 @@ async fn a_push_that_brings_back_access_needs_force_outside_git() -> Result<()> 
     write("true")?;
     assert_has(&project.refused("push")?, &["would bring back earlier access", "pass --force"]);
     project.done("push --force")?;
+    // Closing the table again brings back less access.
+    write("owner == $user")?;
+    project.done("push")?;
+
+    project.write("f.js", "export default () => ({})")?;
+    for (file, command) in [("functions.open.file = 'f.js'", "push"), ("", "push"), ("", "push --prune")] {
+        project.write("commons.toml", format!("databases.other.tables.t = {{}}\n{file}"))?;
+        project.done(command)?;
+        if file.is_empty() {
+            project.write("commons.toml", "functions.open.file = 'f.js'")?;
+            assert_has(&project.refused("push")?, &["would bring back earlier access"]);
+        }
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_that_would_open_files_repeat_events_or_strand_values_needs_force() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "shop").await?;
+    let file = "files.'scans/$user/'.read = 'owner'
+        files.'unused/'.read = 'users'
+        topics.orders.groups.hook.webhook_url = 'http://127.0.0.1:9/hook'
+        databases.app.tables.notes.schema.properties.title = {}";
+    project.write("commons.toml", file)?;
+    project.done("push")?;
+    project.call("space.Create", json!({"name": "scans/ann/a.txt", "object": "aGk="})).await?;
+    project.call("db.Create", json!({"table": "app/notes", "record": {"title": "a"}})).await?;
+    for (old, new, objection) in [
+        ("scans/$user/", "photos/$user/", "without the rule for \"scans/$user/\""),
+        ("scans/$user/", "scans/$user/new/", "without the rule for \"scans/$user/\""),
+        ("files.", "images.", "without the rule for \"scans/$user/\""),
+        ("groups.hook", "groups.other", "reach the URL twice"),
+        ("title", "name", "may hold title"),
+    ] {
+        project.write("commons.toml", file.replace(old, new))?;
+        assert_has(&project.refused("push")?, &[objection, "--force"]);
+    }
+    // One rule gives way to a wider one, and the other has no files.
+    project
+        .write("commons.toml", file.replace("unused", "other").replace("$user/'.read = 'owner'", "'.read = 'users'"))?;
+    project.done("push")?;
     node.check_no_panic()
 }
 

@@ -195,8 +195,19 @@ fn holds(held: &Value, path: &[String], value: &Value) -> bool {
 
 fn describe(error: &ValidationError) -> String {
     match error.kind() {
-        ValidationErrorKind::Format { format } => format!("must have the format {format}"),
+        ValidationErrorKind::Format { format } => format!("must have the format {format}{}", advice(format)),
         _ => error.masked().to_string(),
+    }
+}
+
+/// Explains the formats that refuse what people commonly write.
+fn advice(format: &str) -> &'static str {
+    match format {
+        "time" => ", with seconds and a zone, such as 10:30:00Z",
+        "date-time" => ", such as 2026-01-31T12:00:00Z",
+        "email" => " (idn-email also admits letters beyond ASCII)",
+        "uri" => " (iri also admits letters beyond ASCII)",
+        _ => "",
     }
 }
 
