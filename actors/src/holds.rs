@@ -69,6 +69,7 @@ impl Holds {
                 Hold::AllButFreeing | Hold::All => {
                     return Err(SUSPENDED.refuse("the account is suspended or full, so its code waits"));
                 }
+                // tidy: sleep because the source of holds is a cache that announces no change
                 Hold::Undecided => tokio::time::sleep(Duration::from_nanos(REVIEW_UNDECIDED_NS.unsigned_abs())).await,
             }
         }

@@ -2,7 +2,6 @@
 
 use super::chance::Fault;
 use super::executor::Role;
-use super::routes;
 use super::shards::PUBLIC_URL;
 use super::timeline::{self, quote};
 use super::world::World;
@@ -92,7 +91,7 @@ impl Client {
     }
 
     /// Runs a caller as a task of its own, until it has its answer or `leaves`.
-    fn spawn<T: Send + 'static>(
+    pub(super) fn spawn<T: Send + 'static>(
         &self,
         leaves: AbortRegistration,
         caller: impl Future<Output = Result<T>> + Send + 'static,
@@ -268,12 +267,6 @@ impl Client {
         let client = self.clone();
         self.spawn(leaves, async move {
             let (world, body) = (client.world.clone(), quote(&String::from_utf8_lossy(&visit.body.0)));
-            if visit.service == routes::SERVICE {
-                world.note(&format!("a visitor sends {} {} {body}", visit.method, visit.path));
-                let response = routes::answer(&client, visit).await?;
-                world.note(&format!("the visitor gets {}", response.status));
-                return Ok(response);
-            }
             world.note(&format!(
                 "a visitor sends {} {} to {} {} {body}",
                 visit.method, visit.path, visit.service, visit.name

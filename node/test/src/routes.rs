@@ -4,8 +4,9 @@
 
 use super::client::{Attempts, Client, Visit, retry};
 use super::shards::{KEY, PUBLIC_URL};
+use super::timeline::quote;
 use actors::call::Answer;
-use futures::future::BoxFuture;
+use futures::future::{AbortRegistration, BoxFuture};
 use guest::http::{Header, HttpResponse};
 use node_server::ingress::METHOD;
 use node_server::ingress::simulated::refuse_form;
@@ -32,8 +33,19 @@ struct Link {
     request: PublicRequest,
 }
 
-/// Answers a visit. An error means that the test has a mistake, and the route's own errors are responses.
-pub async fn answer(client: &Client, visit: Visit) -> Result<HttpResponse> {
+/// Sends a request to a link. An error means that the test has a mistake, and the route's own errors are responses.
+pub fn visit(client: &Client, visit: Visit, leaves: AbortRegistration) -> BoxFuture<'static, Result<HttpResponse>> {
+    let visitor = client.clone();
+    client.spawn(leaves, async move {
+        let body = quote(&String::from_utf8_lossy(&visit.body.0));
+        visitor.world.note(&format!("a visitor sends {} {} {body}", visit.method, visit.path));
+        let response = answer(&visitor, visit).await?;
+        visitor.world.note(&format!("the visitor gets {}", response.status));
+        Ok(response)
+    })
+}
+
+async fn answer(client: &Client, visit: Visit) -> Result<HttpResponse> {
     let (name, rest) = visit.path.trim_start_matches('/').split_once('/').unwrap_or_default();
     let services = &client.world.program.services;
     let routed = services.values().flat_map(|service| service.routes()).find(|one| one.route.name() == name).cloned();

@@ -1,7 +1,8 @@
 //! Runs a test file as a guest, and answers the requests of `harness.js`, which implements the object `t`.
 
-use super::client::{Client, Request};
+use super::client::{Client, Request, Visit};
 use super::executor::lock;
+use super::routes;
 use super::timeline::quote;
 use super::world::Outbound;
 use futures::channel::{mpsc, oneshot};
@@ -128,7 +129,11 @@ impl Session {
             "read" => read(self.stream_of(&args)?).boxed(),
             "fetched" => self.next_fetch().boxed(),
             "http" => {
-                let visited = self.client.visit(typed(args)?, leaves);
+                let visit: Visit = typed(args)?;
+                let visited = match visit.service == routes::SERVICE {
+                    true => routes::visit(&self.client, visit, leaves),
+                    false => self.client.visit(visit, leaves),
+                };
                 async move {
                     let HttpResponse { status, headers, body, .. } = visited.await?;
                     let headers: Vec<_> = headers.into_iter().map(|header| (header.name, header.value)).collect();

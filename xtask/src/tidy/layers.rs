@@ -9,7 +9,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("wire", &[], &[]),
     ("sdk", &["wire"], &[]),
     ("charset", &[], &[]),
-    ("guest", &["sdk", "wire"], &[]),
+    ("guest", &["sdk", "wire"], &["services"]),
     ("places", &[], &[]),
     ("services", &["charset", "guest", "places", "sdk", "wire"], &[]),
     ("storage", &["wire"], &[]),

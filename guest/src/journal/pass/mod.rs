@@ -8,6 +8,8 @@ mod branches;
 mod ending;
 mod modes;
 mod payments;
+#[cfg(test)]
+mod tests;
 mod writes;
 
 pub use modes::{Cause, Fact, Mode};

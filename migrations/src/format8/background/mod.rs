@@ -12,13 +12,13 @@ use sdk::{Read, Request, Result, Row, Table, Time, Tx};
 use service_actor::internals::protection as actor;
 use service_actor::internals::rows::FAILED_CALLS;
 use service_event::TRIES_MAX;
-use service_event::internals::delivery::TARGETED;
 use service_event::internals::groups::GroupTx;
 use service_event::internals::protection::{self as event, FailedEvents};
+use service_event::internals::targets::TARGETED;
 use service_event::internals::triggers::TRIGGERS as TRIGGER_GROUPS;
 use service_event::trigger::{RENEWAL, SubscribeRequest};
 use service_function::internals::FUNCTION;
-use service_workflow::internals::triggers::TRIGGERS;
+use service_workflow::internals::rows::TRIGGERS;
 use std::time::Duration;
 use wire::endpoint::kind::Command;
 

@@ -96,6 +96,10 @@ pub fn function(api: &Writer, entry: &mut Entry) -> Result<()> {
     Ok(())
 }
 
+pub fn workflow(api: &Writer, entry: &Entry) -> Result<()> {
+    api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), request(entry).into())).map(drop)
+}
+
 /// Switches a function to a stored version. Triggers are not part of a version, so they are set separately.
 fn switch(api: &Writer, entry: &Entry, version: u64) -> Result<()> {
     let (new, old) = (entry.spec.code(), entry.old().code());

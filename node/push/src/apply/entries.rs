@@ -68,7 +68,7 @@ pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::Api => installation::set_api(api, entry),
         Kind::Function => deploy::function(api, entry),
         Kind::Actor => api.write(code::DEPLOY_CLASS, Both(entry.id(), deploy::request(entry).into())).map(drop),
-        Kind::Workflow => api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), deploy::request(entry).into())).map(drop),
+        Kind::Workflow => deploy::workflow(api, entry),
         Kind::App => apps::set(api, entry),
         Kind::Domains => apps::set_domains(api, entry),
         Kind::Schedule => schedule(api, entry),

@@ -1,6 +1,6 @@
 //! Stops an entry that has left the file. Its data, versions and logs stay, so a rollback or a later push starts it again.
 
-use super::{deploy, entries, store};
+use super::{deploy, store};
 use crate::api::calls::Writer;
 use crate::api::event::{self, ByGroup};
 use crate::api::settings;
@@ -29,7 +29,7 @@ pub fn entry(api: &Writer, entry: &mut Entry) -> Result<()> {
         // A workflow has no update, so its script is deployed again.
         Kind::Workflow => {
             let spec = without_triggers(entry.old().code().clone()).into();
-            entries::set(api, &mut Entry { spec, ..entry.clone() })?;
+            deploy::workflow(api, &Entry { spec, ..entry.clone() })?;
         }
         Kind::App => {
             let code =

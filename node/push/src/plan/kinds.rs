@@ -1,12 +1,12 @@
 //! The decisions that belong to one kind of entry.
 
 use super::planner::Planner;
-use super::unlisted;
 use crate::document::{Document, Field};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::archive::{self, Files};
 use crate::model::database::Database;
 use crate::model::kind::normal;
+use crate::model::live::Live;
 use crate::model::notes::Memo;
 use crate::model::project::{Content, Options};
 use crate::model::spec::{Code, Domains, FileRules, Spec, as_set};
@@ -20,7 +20,7 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
     match (&mut spec, content) {
         (Spec::Database(new), _) => {
             entry.kept = database(new, entry.old().database(), planner)?;
-            entry.warnings.extend(unlisted::keep_referring_tables(new, entry.live.as_ref()));
+            entry.warnings.extend(keep_referring_tables(new, entry.live.as_ref()));
         }
         (Spec::Domains(new), _) => entry.kept = domains(new, entry, options)?,
         (Spec::FileRules(new), _) => file_rules(new, entry)?,
@@ -79,6 +79,26 @@ fn database(new: &mut Database, old: &Database, planner: &Planner) -> Result<Vec
         }
     }
     Ok(kept)
+}
+
+/// Adds the tables that `db` does not let a schema leave out: those with records and references, and the tables that
+/// they refer to. Returns a warning for each.
+pub(super) fn keep_referring_tables(new: &mut Database, live: Option<&Live>) -> Vec<String> {
+    let Some(live) = live else { return vec![] };
+    let (old, mut warnings) = (live.spec.database(), vec![]);
+    let referring = live.database.declared().filter(|it| it.count.0 > 0 && !old.table(&it.name).references.is_empty());
+    let mut needed = Vec::from_iter(referring.map(|table| table.name.clone()));
+    while let Some(name) = needed.pop() {
+        if new.find(&name).is_none() {
+            let table = old.table(&name);
+            needed.extend(table.references.values().filter_map(|to| to.split_whitespace().next()).map(normal));
+            warnings.push(format!(
+                "tables.{name} is closed to end users, but stays in the schema until no records depend on its references"
+            ));
+            new.tables.edit().insert(name, table.unlisted());
+        }
+    }
+    warnings
 }
 
 fn check_keys(place: &str, table: &impl Document) -> Result<()> {

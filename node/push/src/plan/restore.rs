@@ -1,7 +1,7 @@
 //! Plans a rollback, or the recovery from a failed push.
 
 use super::planner::{Checker, Planner};
-use super::{installation, unlisted};
+use super::{installation, kinds, unlisted};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::earlier::{Earlier, Saved};
 use crate::model::file::{Mistake, dotted};
@@ -92,7 +92,7 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
     match &mut spec {
         Spec::Database(database) => {
             declared::revert(database, entry.old().database())?;
-            entry.warnings.extend(unlisted::keep_referring_tables(database, entry.live.as_ref()));
+            entry.warnings.extend(kinds::keep_referring_tables(database, entry.live.as_ref()));
         }
         Spec::SignIn(_) | Spec::Domains(_) => entry.note.memo.clone_from(&note.memo),
         Spec::FileRules(rules) => {

@@ -4,9 +4,8 @@
 use super::entry::compare;
 use super::planner::Planner;
 use crate::error::Result;
-use crate::model::database::{Database, Table};
-use crate::model::kind::{Kind, normal};
-use crate::model::live::Live;
+use crate::model::database::Table;
+use crate::model::kind::Kind;
 use crate::model::project::Content;
 use crate::model::spec::{SearchIndex, Spec};
 use crate::model::step::{Action, Entry, Step};
@@ -73,24 +72,4 @@ fn closed(entry: &Entry) -> Option<Spec> {
         }
         _ => None,
     }
-}
-
-/// Adds the tables that `db` does not let a schema leave out: those with records and references, and the tables that
-/// they refer to. Returns a warning for each.
-pub fn keep_referring_tables(new: &mut Database, live: Option<&Live>) -> Vec<String> {
-    let Some(live) = live else { return vec![] };
-    let (old, mut warnings) = (live.spec.database(), vec![]);
-    let referring = live.database.declared().filter(|it| it.count.0 > 0 && !old.table(&it.name).references.is_empty());
-    let mut needed = Vec::from_iter(referring.map(|table| table.name.clone()));
-    while let Some(name) = needed.pop() {
-        if new.find(&name).is_none() {
-            let table = old.table(&name);
-            needed.extend(table.references.values().filter_map(|to| to.split_whitespace().next()).map(normal));
-            warnings.push(format!(
-                "tables.{name} is closed to end users, but stays in the schema until no records depend on its references"
-            ));
-            new.tables.edit().insert(name, table.unlisted());
-        }
-    }
-    warnings
 }

@@ -11,6 +11,7 @@ mod deploy;
 mod end_users;
 mod events;
 pub mod examples;
+mod failed_work;
 mod finish;
 pub mod inbox;
 mod load;

@@ -22,6 +22,7 @@ mod retry;
 pub mod settings;
 pub mod share;
 mod survey;
+pub mod targets;
 pub mod triggers;
 mod unhandled;
 mod upgrades;
@@ -132,7 +133,7 @@ pub fn without_endpoints() -> Service {
         .table(&protection::PROTECTIONS)
         .table(&dead::DEAD)
         .table(&dead::DEAD_IDS)
-        .row(&delivery::TARGETED)
+        .row(&targets::TARGETED)
         .row(&offers::RECIPIENTS)
         .row(&positions::JUMPS)
         .row(&positions::FLOOR)

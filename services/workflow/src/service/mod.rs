@@ -2,6 +2,7 @@
 
 mod definitions;
 pub mod examples;
+pub mod rows;
 mod runs;
 pub mod subscription;
 pub mod triggers;
@@ -18,9 +19,9 @@ pub fn service() -> Service {
         .display_name("Workflows")
         .hints(HINTS)
         .audited(|req: DeleteWorkflowRequest| Some(format!("name={}", req.name)))
-        .row(&triggers::TRIGGERS)
-        .reconcile(triggers::TRIGGERS.name(), subscription::renew_after_loss)
-        .surveyed(triggers::TRIGGERS.name(), subscription::backlog)
+        .row(&rows::TRIGGERS)
+        .reconcile(rows::TRIGGERS.name(), subscription::renew_after_loss)
+        .surveyed(rows::TRIGGERS.name(), subscription::backlog)
         .handler(definitions::deploy)
         .handler(runs::start)
         .handler(runs::signal)

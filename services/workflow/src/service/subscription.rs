@@ -1,6 +1,6 @@
 //! Keeps a workflow in the consumer group of its topic, and counts the events that wait for it.
 
-use super::triggers::TRIGGERS;
+use super::rows::TRIGGERS;
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};

@@ -2,6 +2,7 @@
 //!
 //! A run's id is derived from its scheduled time or its event, so a job that is repeated does not start a run twice.
 
+use super::rows::TRIGGERS;
 use super::{runs, subscription};
 use crate::api::*;
 use guest::gateway::{Context, Invoker};
@@ -15,8 +16,6 @@ use service_actor::runs::workflow_entity;
 use service_event::TopicEvent;
 use service_event::delivery::Report;
 use service_event::trigger::{Consumers, Delivery, Receive, Warn, Workflows};
-
-pub static TRIGGERS: Row<Triggers> = Row::new("triggers");
 
 impl Scheduled for Triggers {
     type Tick = TickRequest;

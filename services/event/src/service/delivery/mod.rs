@@ -7,15 +7,13 @@
 pub mod job;
 
 use super::groups::GroupTx;
+use super::targets::{TARGETED, wake};
 use super::{names, triggers, webhook};
 use crate::api::{LeaveResponse, ProceedRequest};
 use crate::delivery::*;
 use sdk::prelude::*;
 use sdk::{JobState, Retry, trace};
 use std::time::Duration;
-
-/// The stored names of the groups that have a target.
-pub static TARGETED: Row<Vec<String>> = Row::new("hooked").large();
 
 /// The waits of a job whose target could not be reached or started, which uses up no attempt of the event. Another job
 /// follows after the last.
@@ -56,14 +54,6 @@ pub fn wake_all(tx: &mut Tx) -> Result<bool> {
         }
     }
     Ok(true)
-}
-
-pub fn wake(tx: &mut Tx, group: String) -> Result<()> {
-    let (topic, timer) = (tx.key().to_string(), format!("dispatch/{group}"));
-    if tx.timer(&timer)?.is_some() {
-        return Ok(());
-    }
-    tx.set_timer(&timer, tx.now(), DispatchRequest { topic, group })
 }
 
 pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {

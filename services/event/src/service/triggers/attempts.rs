@@ -4,12 +4,12 @@ use super::loops::Round;
 use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
 use crate::delivery::{Attempt, Report};
-use crate::service::delivery;
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING, Waiting};
 use crate::service::lines::{self, READY};
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
 use crate::service::retry::{Failure, LAST_ERRORS, NextAttempt, origin_of, read_event};
 use crate::service::settings::QUEUES;
+use crate::service::targets;
 use crate::service::unhandled::{BATCH_EVENTS, Budget};
 use crate::service::{causes, names, upgrades};
 use crate::trigger::{Consumers, Delivery, Functions, Warn, Workflows};
@@ -126,7 +126,7 @@ impl GroupTx<'_, '_> {
         }
         if (next + 1..self.log.next).contains(&self.progress.next) {
             // One command may not have read far enough.
-            delivery::wake(self.tx, self.group.clone())?;
+            targets::wake(self.tx, self.group.clone())?;
         }
         Ok(vec![])
     }
@@ -237,6 +237,6 @@ impl GroupTx<'_, '_> {
             self.finish("", &open)?;
             self.count_lost(1)?;
         }
-        delivery::wake(self.tx, self.group.clone())
+        targets::wake(self.tx, self.group.clone())
     }
 }

@@ -6,10 +6,10 @@
 
 pub mod request;
 
-use super::delivery::{self, TARGETED};
 use super::groups::GroupTx;
 use super::retry::{Failure, NextAttempt};
 use super::settings::Webhook;
+use super::targets::{self, TARGETED};
 use super::{log, names};
 use crate::api::*;
 use crate::delivery::{Attempt, Report};
@@ -104,7 +104,7 @@ impl GroupTx<'_, '_> {
         self.progress.gap |= given.events.iter().any(|event| event.gap);
         if given.events.is_empty() && self.progress.free < free {
             // It has found only events that the topic has already deleted. More events may follow them.
-            delivery::wake(self.tx, self.group.clone())?;
+            targets::wake(self.tx, self.group.clone())?;
         }
         Ok(!given.events.is_empty())
     }

@@ -17,8 +17,9 @@ fn small_node() -> Arc<IngressState> {
     ingress(fake, |node| node.gate = AdmissionLimiter::new(Bounds { unsent_bytes: BUDGET_BYTES, ..Bounds::default() }))
 }
 
-/// Lets every task run until it waits. Time is paused in these tests.
+/// Lets every task run until it waits.
 async fn settle() {
+    // tidy: sleep because paused time advances only once every task waits
     tokio::time::sleep(Duration::from_millis(1)).await;
 }
 
