@@ -28,7 +28,8 @@ def encode(request: Mapping[str, Any]) -> bytes:
 def to_json(value: object) -> bytes:
     """Returns the JSON of a value. If JSON has no form for a part of it, the error names that field."""
     try:
-        return json.dumps(value, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+        text = json.dumps(value, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+        return text.encode()
     except (TypeError, ValueError):
         _check(value, "", frozenset())
         raise
@@ -41,7 +42,7 @@ def _encode_bytes(value: object) -> str:
 
 
 def _check(value: object, path: str, containers: frozenset[int]) -> None:
-    """Raises an error for the first part that is not JSON. `containers` has the ids of the dicts and lists around the value."""
+    """Raises an error for the first part that is not JSON. `containers` has the ids of the enclosing values."""
     subject = f"the field {path.removeprefix('.')}" if path else "the value"
     if id(value) in containers:
         raise ValueError(f"{subject} must be JSON, but is a circular reference") from None

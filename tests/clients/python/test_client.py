@@ -139,7 +139,8 @@ class ClientTest(unittest.TestCase):
             self.assertRaises(ValueError, Commons, **options)
         self.assertRaises(ValueError, self.proxied.cache.set, key="k", value="v", request_id="a b")
         self.assertRaisesRegex(TypeError, r"record\.set .* set", self.proxied.db.create, record={"set": {1}})
-        self.assertRaisesRegex(ValueError, r"record\.all\[1] .* nan", self.proxied.db.create, record={"all": [1, float("nan")]})
+        with_nan = {"all": [1, float("nan")]}
+        self.assertRaisesRegex(ValueError, r"record\.all\[1] .* nan", self.proxied.db.create, record=with_nan)
         self.assertEqual(self.proxy.connections, 0)
 
     def test_pages_follow_the_cursor_over_one_connection(self):
