@@ -58,7 +58,7 @@ impl Fetcher<'_> {
         for entry in &project.entries {
             self.add_references(account, entry, &project.apps())?;
         }
-        for name in project.removed(Kind::Installation, &account.notes).into_iter().filter(|_| self.options.prune) {
+        for name in project.removed(Kind::Installation, &account.notes) {
             account.contents.keep(name[0].clone(), || stored::contents(api, &name[0]));
         }
         if project.entries.iter().any(|entry| !entry.unlisted.is_empty()) {
