@@ -13,6 +13,7 @@ use service_actor::internals::protection as actor;
 use service_actor::internals::rows::FAILED_CALLS;
 use service_event::TRIES_MAX;
 use service_event::internals::groups::GroupTx;
+use service_event::internals::names::is_trigger;
 use service_event::internals::protection::{self as event, FailedEvents};
 use service_event::internals::targets::TARGETED;
 use service_event::internals::triggers::TRIGGERS as TRIGGER_GROUPS;
@@ -69,6 +70,10 @@ fn cancel_jobs(tx: &mut Tx, _: &mut Visit) -> Result<()> {
 fn migrate_webhooks(tx: &mut Tx, visit: &mut Visit) -> Result<()> {
     let topic = tx.key().to_string();
     for group in tx.get_or_default(&TARGETED)? {
+        // If the migration was interrupted, the next step may already have listed the groups of triggers here.
+        if is_trigger(&group) {
+            continue;
+        }
         let Some(mut work) = GroupTx::on(tx, &topic, &group)? else { continue };
         // A group that was configured without `max_attempts` stored the default of that time.
         if let Some(policy) = work.queue.policy.as_mut().filter(|policy| policy.max_attempts == TRIES_MAX) {

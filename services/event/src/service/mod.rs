@@ -10,7 +10,7 @@ mod examples;
 pub mod groups;
 mod lines;
 pub mod log;
-mod names;
+pub mod names;
 pub mod offers;
 mod positions;
 pub mod protection;
