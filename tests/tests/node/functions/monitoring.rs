@@ -59,7 +59,8 @@ async fn failed_runs_dead_letters_and_waiting_events_are_counted_until_they_are_
     let items: Value = serde_json::from_str(&listed.out)?;
     let count = |kind: &str| items["failed"].as_array().into_iter().flatten().filter(|it| it["kind"] == kind).count();
     assert_eq!(["run", "event", "actor", "parked"].map(count), [2, 1, 11, 0], "{listed:?}");
-    assert!(listed.err.contains("parked messages are not listed"), "{listed:?}");
+    // Only an operator can deal with parked messages.
+    assert!(listed.err.contains("to retry failed runs") && !listed.err.contains("parked"), "{listed:?}");
     let some = failed(&token, "actor --limit 3")?;
     assert!(some.out.matches("Cart a").count() == 3 && some.err.contains("raise --limit"), "{some:?}");
     assert_eq!(failed(&token, "parked")?.code, Some(1));
