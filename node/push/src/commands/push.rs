@@ -182,7 +182,9 @@ impl Pusher<'_> {
             ));
         }
         let Release { number, commit, .. } = history.in_effect(&plan.project)?;
-        let was_ended = |id: &String| history.0.iter().any(|release| release.ended_access.contains(id));
+        // A checkout whose release was rolled back is not an old one.
+        let pushes = || history.0.iter().filter(|release| release.undoes.is_none());
+        let was_ended = |id: &String| pushes().any(|release| release.ended_access.contains(id));
         let mut changes = plan.steps.iter().flat_map(access::changes);
         let returning = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)).map(|change| change.line);
         let lacks = format!("this checkout lacks the commit {commit:.8} of release {number}");
