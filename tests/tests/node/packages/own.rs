@@ -79,8 +79,8 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
     let sign_up = json!({"email": "ann@example.com", "password": "correct horse battery"});
     let ann = with_token(&visitor.call("/v1/user/SignUp", &sign_up).await?.done()?["access_token"]);
     for (caller, path, key, expected) in [
-        (&visitor, "desk-api/Count", KEY, "hello nobody 1"),
-        (&visitor, "desk-api/Count", KEY, "hello nobody 1"),
+        (&visitor, "desk-api/Count", KEY, "hello nobody 2"),
+        (&visitor, "desk-api/Count", KEY, "hello nobody 2"),
         (&visitor, "desk-api/Count", "", "hello nobody 3"),
         (&visitor, "desk-api/Count", "one", "guessable_key"),
         (&ann, "desk-api/Count", KEY, "hello ann@example.com 4"),
@@ -93,7 +93,7 @@ async fn a_projects_endpoints_keep_to_their_scopes_and_their_callers() -> Result
     }
     write(&desk, &PROJECT.replace("visitors = true", "visitors = true\nerrors.full = 409"))?;
     desk.done("push")?;
-    assert_eq!(result(&visitor, "desk-api/Count", KEY, json!({})).await?, "hello nobody 1", "a retry after a push");
+    assert_eq!(result(&visitor, "desk-api/Count", KEY, json!({})).await?, "hello nobody 2", "a retry after a push");
 
     // The function stays closed even if its settings open it.
     desk.call("function.Update", json!({"name": FUNCTION, "private": false, "end_users": true})).await?;

@@ -4,7 +4,7 @@ use crate::projects::{Project, node};
 use anyhow::{Result, ensure};
 use std::process::Command;
 use tests::python::output;
-use tests::{Node, cli};
+use tests::{Node, Setup, Verb, cli};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const FILES: [&str; 6] = ["commons.toml", "code.js", "handler.js", "box.js", "flow.js", "tests/values.test.js"];
@@ -18,7 +18,8 @@ fn run_script(node: &Node, project: &Project, name: &str) -> Result<()> {
 
 #[tokio::test]
 async fn every_kind_of_value_arrives_or_is_refused_by_name_wherever_it_leaves_the_code() -> Result<()> {
-    let node = node().await?;
+    let node =
+        Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=private").arg("--mail=outbox").start().await?;
     let (project, source) = (super::host(&node, "values").await?, format!("{ROOT}/tests/node/packages/values"));
     // The table takes the place of its import, so that the push needs no bundler.
     let kinds = include_str!("values/kinds.mjs").replace("\nexport ", "\n");

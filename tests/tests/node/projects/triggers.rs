@@ -167,7 +167,8 @@ async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_res
 
     // This push fails after it has made a reservation of its own.
     project.write("bad.wat", "(module")?;
-    project.write("commons.toml", "[functions.bad]\nfile = 'bad.wat'\ntopic = 'mails'")?;
+    let file = std::fs::read_to_string(project.folder.join("commons.toml"))?;
+    project.write("commons.toml", format!("{file}\n[functions.bad]\nfile = 'bad.wat'\ntopic = 'mails'"))?;
     assert_has(&project.run("push")?.err, &["the push stopped at the stage switch"]);
     let groups = project.call("event.Groups", json!({"topic": "mails", "triggers": true})).await?["groups"].take();
     assert_eq!(json!([groups[0]["name"], groups[0]["reserved"], groups[1]]), json!(["function:send", true, null]));

@@ -19,7 +19,7 @@ const KINDS: &[(&str, &str, &str, &str)] = &[
     ("mail.verification.subject = 'From NAME'", "user.ListMailTemplates", "{}", "From NAME"),
     ("sign_in.magic_link_urls = ['https://NAME.example/']", "user.GetSignInOptions", "{}", "NAME.example"),
     (
-        "providers.NAME = { preset = 'github', client_id = 'id', redirect_urls = ['https://NAME.example/'] }",
+        "providers.NAME = { preset = 'github', client_id = 'id', client_secret = 'secret', redirect_urls = ['https://NAME.example/'] }",
         "user.ListOidcProviders",
         "{}",
         "NAME.example",
@@ -47,21 +47,21 @@ const KINDS: &[(&str, &str, &str, &str)] = &[
         "@yearly",
     ),
     (
-        "actors.NAME = { file = 'class.js', entrypoint = 'Greeter' }",
+        "actors.NAME = { file = 'class.js' }",
         "actor.Call",
         r#"{"class": "NAME", "key": "k", "method": "hello"}"#,
         "greeting",
     ),
     (
-        "workflows.NAME = { file = 'flow.js', entrypoint = 'flow', topic = 'b', group = 'g' }",
+        "workflows.NAME = { file = 'flow.js', topic = 'b', group = 'g' }",
         "workflow.Describe",
         r#"{"name": "NAME"}"#,
         r#""topic":"b""#,
     ),
     (
-        "workflows.timer-NAME = { file = 'flow.js', entrypoint = 'flow', schedule = '@yearly' }",
+        "workflows.NAMEtimer = { file = 'flow.js', schedule = '@yearly' }",
         "workflow.Describe",
-        r#"{"name": "timer-NAME"}"#,
+        r#"{"name": "NAMEtimer"}"#,
         "@yearly",
     ),
     ("apps.NAME.folder = 'site'", "GET", "/apps/NAME/", "greeting"),
@@ -105,11 +105,14 @@ async fn assert_only_acting(node: &Node, project: &Project, acting: Option<&str>
 #[tokio::test]
 async fn every_kind_of_entry_acts_only_while_the_file_lists_it() -> Result<()> {
     let node = node().await?;
-    let project = Project::new(&node, "kinds").await?;
+    let mut project = Project::new(&node, "kinds").await?;
+    project.http = node.caller().new_token("kinds", &["*", "account", "package"]).await?;
     project.write("f.js", "export default () => ({ greeting: 'hello' })")?;
     project.write("api.js", API)?;
-    project.write("class.js", "export class Greeter { hello() { return 'greeting' } }")?;
-    project.write("flow.js", "export const flow = workflow(() => 1)")?;
+    let class = |name| format!("export class {name} {{ hello() {{ return 'greeting' }} }}\n");
+    project.write("class.js", NAMES.map(class).concat())?;
+    let flows = |name| format!("export const {name} = workflow(() => 1), {name}timer = workflow(() => 1)\n");
+    project.write("flow.js", NAMES.map(flows).concat())?;
     project.write("site/index.html", "greeting")?;
     for name in NAMES {
         project.write(&format!("services/my-{name}/commons.toml"), "service.main = 'api.js'\n[endpoints.Hello]")?;
