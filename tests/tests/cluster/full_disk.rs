@@ -111,25 +111,19 @@ async fn a_low_disk_stops_the_writes_of_end_users_but_not_signing_in_or_the_owne
     let note = json!({"table": "app/notes", "record": {"text": "hello"}});
     page.call("/v1/db/Create", &note).await?.done()?;
 
-    let user = json!({"email": "ann@example.com", "password": "correct horse battery"});
-    wait::until("the disk to be low but not full", TIMEOUT, || async {
-        // A quarter of this disk is low, and an eighth is full. The node may still be allocating its files.
-        while_paused(&node, || small.fill(DISK / 4 - (4 << 20)))?;
-        wait::pass(Duration::from_millis(500)).await;
-        let is_low = page.call("/v1/db/Create", &note).await?.text().contains("end users can only read");
-        let owner_writes = owner.call("/v1/db/Create", &note).await?.code == 200;
-        Ok((is_low && owner_writes && page.call("/v1/user/SignUp", &user).await?.code == 200).then_some(()))
+    // A quarter of this disk is low, and an eighth is full. The node must not see it full even for a moment.
+    let disk = rustix::fs::statvfs(small.disk.path(&small.data))?;
+    let filler_bytes = disk.f_bavail * disk.f_frsize - (DISK / 4 - (2 << 20));
+    std::fs::write(small.disk.path(&small.filler), vec![1; filler_bytes as usize])?;
+    wait::until("the end user's write to be refused", TIMEOUT, || async {
+        Ok(page.call("/v1/db/Create", &note).await?.text().contains("end users can only read").then_some(()))
     })
     .await?;
     page.call("/v1/db/Read", &json!({"table": "app/notes"})).await?.done()?;
+    let user = json!({"email": "ann@example.com", "password": "correct horse battery"});
+    page.call("/v1/user/SignUp", &user).await?.done()?;
+    owner.call("/v1/db/Create", &note).await?.done()?;
     node.check_no_panic()
-}
-
-/// Runs `work` while the node is stopped, so that it does not see the disk being filled completely.
-fn while_paused(node: &Node, work: impl FnOnce() -> Result<()>) -> Result<()> {
-    tests::signal(node.pid(), "STOP")?;
-    let worked = work();
-    tests::signal(node.pid(), "CONT").and(worked)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -19,7 +19,7 @@ const KINDS: &[(&str, &str, &str, &str)] = &[
     ("mail.verification.subject = 'From NAME'", "user.ListMailTemplates", "{}", "From NAME"),
     ("sign_in.magic_link_urls = ['https://NAME.example/']", "user.GetSignInOptions", "{}", "NAME.example"),
     (
-        "providers.NAME = { preset = 'github', client_id = 'id', client_secret = 'secret', redirect_urls = ['https://NAME.example/'] }",
+        "providers.NAME = { preset = 'github', client_id = 'id', client_secret = 'secret:github', redirect_urls = ['https://NAME.example/'] }",
         "user.ListOidcProviders",
         "{}",
         "NAME.example",
@@ -107,6 +107,7 @@ async fn every_kind_of_entry_acts_only_while_the_file_lists_it() -> Result<()> {
     let node = node().await?;
     let mut project = Project::new(&node, "kinds").await?;
     project.http = node.caller().new_token("kinds", &["*", "account", "package"]).await?;
+    project.call("secret.Set", json!({"key": "github", "value": "hidden"})).await?;
     project.write("f.js", "export default () => ({ greeting: 'hello' })")?;
     project.write("api.js", API)?;
     let class = |name| format!("export class {name} {{ hello() {{ return 'greeting' }} }}\n");

@@ -17,7 +17,7 @@ impl Site {
         let mut site = Site::start().await?;
         site.shop = site.owner("shop").await?;
         call(&site.shop, "secret/Set", json!({"key": "desk", "value": "sk_1"})).await?;
-        site.install("desk-a")?;
+        site.install(&["desk-a"])?;
         book(&site.shop, "before").await?;
         call(&site.shop, "desk-a.workflow/Start", json!({"name": "ship", "id": "r"})).await?;
         Ok(site)
@@ -27,9 +27,9 @@ impl Site {
         self.node.caller().new_token(account, &["*", "package"]).await
     }
 
-    fn install(&self, name: &str) -> Result<()> {
+    fn install(&self, names: &[&str]) -> Result<()> {
         let project = TempDir::new()?;
-        host_of_desks(project.path(), &[name])?;
+        host_of_desks(project.path(), names)?;
         self.push(&self.shop, &project)
     }
 
@@ -83,7 +83,7 @@ async fn an_account_is_restored_with_the_installations_that_it_had() -> Result<(
     site.back_up()?;
     book(shop, "after").await?;
     assert_eq!(ship(shop).await?, "completed");
-    site.install("desk-b")?;
+    site.install(&["desk-a", "desk-b"])?;
     let later = call(shop, "package/Read", json!({"name": "desk-b"})).await?;
     let later = json!({"account": format!("shop.{}", later["installation"]["id"].as_str().context("no id")?)});
     assert_ne!(call(&operator, "_/Stored", later.clone()).await?["services"], json!([]));
@@ -153,7 +153,7 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
 
     call(shop, "package/Erase", json!({"name": "desk-a"})).await?;
     site.refuses(&format!("{flags} --files docs/"), "has no installation")?;
-    site.install("desk-a")?;
+    site.install(&["desk-a"])?;
     book(shop, "before").await?;
     assert_eq!(balance(shop).await?, "3", "a retry that reaches the new installation does not pay again");
     for part in ["--database main --replace", "--table marks --as old", "--files docs/"] {
