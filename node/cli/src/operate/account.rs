@@ -43,7 +43,7 @@ pub enum AccountVerb {
         #[arg(long, value_name = "N", default_value_t = 0)]
         stored_mib: u32,
     },
-    /// Refuse an account's tokens and file links; its data, short links and schedules are unaffected
+    /// Refuse an account's tokens and links, and pause its code, timers and jobs; its data stays
     Suspend {
         /// The account
         name: String,

@@ -38,7 +38,7 @@ pub fn read_file_rules(kind: Kind) -> Query<Nothing, RuleList> {
     query(if kind == Kind::Images { "image.ReadRules" } else { "space.ReadRules" })
 }
 
-pub fn files(kind: Kind) -> Listing<Both<ByPrefix, Limit>, Object> {
+pub fn files(kind: Kind) -> Listing<Both<ByPrefix, Limit>, ByName> {
     if kind == Kind::Images { listing("image.List", "images") } else { listing("space.List", "objects") }
 }
 

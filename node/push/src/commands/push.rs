@@ -142,7 +142,7 @@ impl Pusher<'_> {
     fn review(&self, plan: &Plan) -> Result<()> {
         let Pusher { api, asked, report, .. } = *self;
         let mut risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
-        risks.extend(review::removed_fields::risks(api, plan));
+        risks.extend(review::removed_fields::risks(api, report, plan));
         // One flag overrides all objections, so a refusal must list them all.
         let objections = plan.objections.iter().chain(&risks);
         if !asked.force && (!plan.objections.is_empty() || (!risks.is_empty() && !asked.dry_run)) {

@@ -9,11 +9,14 @@ use crate::model::json_schema::{normalised, properties};
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
 use crate::model::step::{Action, Plan, Step};
+use crate::report::Report;
 
-pub fn risks(api: &Reader, plan: &Plan) -> Vec<String> {
-    // The project's own script may move the values.
-    let has_script = plan.pending.migrations.iter().any(|migration| migration.converter().is_none());
-    let own = if has_script { vec![] } else { find(api, &plan.steps, &plan.pending.migrations) };
+/// Returns the findings that need `--force`. The project's own script may move the values, so it gets only a warning.
+pub fn risks(api: &Reader, report: &Report, plan: &Plan) -> Vec<String> {
+    let mut own = find(api, &plan.steps, &plan.pending.migrations);
+    if plan.pending.migrations.iter().any(|migration| migration.converter().is_none()) {
+        own.drain(..).for_each(|why| report.warn(&why));
+    }
     let mut risks = Vec::from_iter(own.iter().map(|why| format!("{why}. Declare which of the two it is")));
     for step in plan.steps.iter().filter(|step| step.entry.is_installation()) {
         let found = find(&api.inside(&step.entry.name[0]), &step.inner, &step.migrations);
