@@ -1,8 +1,8 @@
 //! Limits the bytes that wait for clients to read them, across all connections and protocols.
 //!
 //! Each connection has a [`Backlog`]. Whatever is ready to be sent holds a [`Charge`] until the socket has taken it.
-//! When the charges exceed the budget, the connection whose bytes have waited longest is dropped. A client that reads
-//! its replies has only young charges, so clients that do not read cannot push it out.
+//! When the charges exceed the budget, the connection that has stalled longest is dropped. A charge is renewed while
+//! its client reads, so clients that do not read go first.
 
 use futures::task::AtomicWaker;
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ pub struct SendBudget {
 
 #[derive(Default)]
 struct Charges {
-    /// Each charge with its bytes, under a number that grows with time.
+    /// Each charge with its bytes, under a number that grows with the time of its last progress.
     by_age: BTreeMap<u64, (Backlog, usize)>,
     last_number: u64,
     bytes: usize,
@@ -107,6 +107,15 @@ impl Backlog {
 }
 
 impl Charge {
+    /// Records that the client has taken some of the bytes. They all count until they are freed together.
+    pub fn renew(&mut self) {
+        let mut charges = self.backlog.0.budget.lock();
+        let Some(entry) = charges.by_age.remove(&self.number) else { return };
+        charges.last_number += 1;
+        self.number = charges.last_number;
+        charges.by_age.insert(self.number, entry);
+    }
+
     /// Changes the number of bytes, and keeps the time at which they began to wait.
     pub fn resize(&mut self, bytes: usize) {
         let budget = &self.backlog.0.budget;
@@ -152,5 +161,17 @@ mod tests {
 
         drop((stalled, reply, late));
         assert_eq!((budget.bytes(), budget.dropped_connections()), (0, 2));
+    }
+
+    #[test]
+    fn a_client_that_reads_a_long_reply_outlasts_later_ones_that_do_not_read() {
+        let budget = SendBudget::new(100);
+        let (reading, mut stalled) = (budget.open(), vec![]);
+        let mut reply = reading.charge(30);
+        for _ in 0..10 {
+            stalled.push(budget.open().charge(30));
+            reply.renew();
+        }
+        assert_eq!((is_dropped(&reading), budget.dropped_connections()), (false, 8));
     }
 }

@@ -31,30 +31,52 @@ enum Protocol {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn clients_that_never_read_keep_a_small_node_within_its_budget() -> Result<()> {
+async fn clients_that_never_read_http1_keep_a_small_node_within_its_budget() -> Result<()> {
+    check(Protocol::Http1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn clients_that_never_read_http2_keep_a_small_node_within_its_budget() -> Result<()> {
+    check(Protocol::Http2).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn clients_that_never_read_a_web_socket_keep_a_small_node_within_its_budget() -> Result<()> {
+    check(Protocol::WebSocket).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn clients_that_never_read_their_pongs_keep_a_small_node_within_its_budget() -> Result<()> {
+    check(Protocol::Pings).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn clients_that_never_read_rpc_keep_a_small_node_within_its_budget() -> Result<()> {
+    check(Protocol::Rpc).await
+}
+
+async fn check(protocol: Protocol) -> Result<()> {
     let small = SmallNode::start().await?;
     for _ in 0..200 {
         small.call("db/Create", json!({"table": "notes", "record": {"text": "x".repeat(20_000)}}), 10).await?.done()?;
     }
-    for protocol in [Protocol::Http1, Protocol::Http2, Protocol::WebSocket, Protocol::Pings, Protocol::Rpc] {
-        let (mut clients, mut peak) = (vec![], 0);
-        for number in 1..=CLIENTS {
-            clients.push(stall(&small.node, protocol).await?);
-            if number % 20 == 0 {
-                // This read waits behind those of the stalled clients.
-                let page = small.call("db/Read", serde_json::from_str::<Value>(READ)?, 60).await?.done()?;
-                ensure!(page["records"].as_array().is_some_and(|records| records.len() == 200));
-            }
-            peak = small.node.memory("RssAnon")?.max(peak);
+    let (mut clients, mut peak) = (vec![], 0);
+    for number in 1..=CLIENTS {
+        clients.push(stall(&small.node, protocol).await?);
+        if number % 20 == 0 {
+            // This read waits behind those of the stalled clients.
+            let page = small.call("db/Read", serde_json::from_str::<Value>(READ)?, 60).await?.done()?;
+            ensure!(page["records"].as_array().is_some_and(|records| records.len() == 200));
         }
-        println!("{protocol:?}: the node had at most {} MiB of anonymous memory", peak >> 20);
-        ensure!(peak < BUDGET_BYTES, "{protocol:?}");
-        drop(clients);
-        wait::until("the unsent bytes to be freed", Duration::from_secs(90), || async {
-            Ok(small.node.metric("unsent_bytes").await.ok().filter(|bytes| *bytes == 0.0))
-        })
-        .await?;
+        peak = small.node.memory("RssAnon")?.max(peak);
     }
+    println!("{protocol:?}: the node had at most {} MiB of anonymous memory", peak >> 20);
+    ensure!(peak < BUDGET_BYTES);
+    drop(clients);
+    wait::until("the unsent bytes to be freed", Duration::from_secs(90), || async {
+        Ok(small.node.metric("unsent_bytes").await.ok().filter(|bytes| *bytes == 0.0))
+    })
+    .await?;
     small.node.check_no_panic()
 }
 

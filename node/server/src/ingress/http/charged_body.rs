@@ -17,7 +17,7 @@ pub struct ChargedBody {
 /// A part of a body, which hyper keeps until it is written.
 pub struct ChargedBytes {
     bytes: Bytes,
-    _charge: Charge,
+    charge: Charge,
 }
 
 impl ChargedBody {
@@ -39,7 +39,7 @@ impl HttpBody for ChargedBody {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         let with_charge = |bytes: Bytes| {
             let charge = self.whole.take().unwrap_or_else(|| self.backlog.charge(bytes.len()));
-            ChargedBytes { bytes, _charge: charge }
+            ChargedBytes { bytes, charge }
         };
         Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(with_charge))))
     }
@@ -64,5 +64,8 @@ impl Buf for ChargedBytes {
 
     fn advance(&mut self, count: usize) {
         self.bytes.advance(count);
+        if count > 0 && !self.bytes.is_empty() {
+            self.charge.renew();
+        }
     }
 }

@@ -15,6 +15,7 @@ use super::{origin, reply};
 use crate::hint::Credential;
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json, text_bytes_max};
 use crate::limiter::Counted;
+use crate::send_budget::Charge;
 use axum::http::request::Parts;
 use axum::response::Response;
 use bytes::Bytes;
@@ -212,7 +213,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
     /// Sends a text message, which counts in the send budget until the client has accepted all of it.
     pub async fn send_text(&mut self, text: String) -> Result<(), End> {
-        let _charge = charge(self.guard.as_ref(), text.len());
+        let mut waiting = charge(self.guard.as_ref(), text.len());
         let (mut rest, mut kind) = (Bytes::from(text), Data::Text);
         loop {
             let piece = rest.split_to(rest.len().min(FRAME_BYTES_MAX));
@@ -220,6 +221,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             if rest.is_empty() {
                 return Ok(());
             }
+            waiting.iter_mut().for_each(Charge::renew);
             kind = Data::Continue;
         }
     }
