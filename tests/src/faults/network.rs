@@ -1,6 +1,10 @@
 //! A network that can be partitioned. Each node runs in its own network namespace, one bridge connects them all, and
 //! nftables rules in the namespaces drop traffic. The names of the namespaces, the bridge and the veth pairs contain
 //! this process's id. They are removed when the test ends, and the next test removes those that a killed test left.
+//!
+//! No interface outside the nodes' namespaces gets an address, not even a link-local one. Chromium aborts all its
+//! requests when an address appears or disappears, which would fail the browser tests that run at the same time. The
+//! test process gets its addresses from `local` routes instead.
 
 use crate::binary;
 use anyhow::{Context, Result, bail, ensure};
@@ -54,8 +58,9 @@ impl Network {
         // From here on, dropping `network` cleans up, even if the setup fails halfway.
         let bridge = network.bridge();
         ip(&["link", "add", &bridge, "type", "bridge"])?;
-        ip(&["addr", "add", &format!("{}/24", network.at(254)), "dev", &bridge])?;
-        ip(&["link", "set", &bridge, "up"])?;
+        start_without_address(&bridge)?;
+        let own = network.add_test_address(254)?.to_string();
+        ip(&["route", "add", &format!("{}/24", network.at(0)), "dev", &bridge, "src", &own])?;
         if let Some(last) = nodes.checked_sub(1) {
             network.add_namespaces_up_to(last)?;
         }
@@ -70,7 +75,8 @@ impl Network {
             let (namespace, host_end, node_end) = (self.namespace(number), self.veth(number), "net0");
             ip(&["netns", "add", &namespace])?;
             ip(&["link", "add", &host_end, "type", "veth", "peer", "name", node_end, "netns", &namespace])?;
-            ip(&["link", "set", &host_end, "master", &self.bridge(), "up"])?;
+            ip(&["link", "set", &host_end, "master", &self.bridge()])?;
+            start_without_address(&host_end)?;
             let address = format!("{}/24", self.ip(number));
             ip(&["-n", &namespace, "addr", "add", &address, "dev", node_end])?;
             ip(&["-n", &namespace, "link", "set", node_end, "up"])?;
@@ -83,9 +89,9 @@ impl Network {
         self.at(number as u8 + 1).into()
     }
 
-    /// Gives the test process a further address on the bridge, which ends in `last`.
+    /// Gives the test process an address on the bridge, which ends in `last`.
     pub fn add_test_address(&self, last: u8) -> Result<IpAddr> {
-        ip(&["addr", "add", &format!("{}/24", self.at(last)), "dev", &self.bridge()])?;
+        ip(&["route", "add", "local", &self.at(last).to_string(), "dev", &self.bridge()])?;
         Ok(self.at(last).into())
     }
 
@@ -160,6 +166,13 @@ impl Drop for Network {
     }
 }
 
+/// Brings an interface up without giving it a link-local IPv6 address.
+fn start_without_address(interface: &str) -> Result<()> {
+    // This fails on a kernel without IPv6, which gives no such address anyway.
+    let _ = ip(&["link", "set", interface, "addrgenmode", "none"]);
+    ip(&["link", "set", interface, "up"]).map(drop)
+}
+
 fn ip(args: &[&str]) -> Result<String> {
     let output = Command::new("ip").args(args).stdin(Stdio::null()).output().context("cannot run ip (iproute2)")?;
     if !output.status.success() {
@@ -221,6 +234,13 @@ mod tests {
         network.cut(0, Cut::Lossy).unwrap();
         network.heal().unwrap();
         assert!(reaches(&network, 0, 1) && reaches(&network, 2, 0));
+        for interface in [network.bridge(), network.veth(0)] {
+            assert_eq!(
+                ip(&["-o", "addr", "show", "dev", &interface]).unwrap(),
+                "",
+                "a browser would abort its requests"
+            );
+        }
         let (namespace, bridge) = (network.namespace(0), network.bridge());
         drop(network);
         assert!(!ip(&["netns", "list"]).unwrap().contains(&namespace));
