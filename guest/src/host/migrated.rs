@@ -1,4 +1,4 @@
-//! Keeps code from acting on records in the form that they had before a migration or a rename.
+//! Keeps code from acting on records in the form that they had before a migration, a rename or a backfill.
 //!
 //! | The code | What happens |
 //! |---|---|
@@ -125,7 +125,7 @@ impl GuestHost<'_, '_> {
 
     async fn has_old_form(&self, call: &GuestCall, sent: Time, reply: &StreamReply) -> Result<bool> {
         let Some(inspector) = self.inspector(&call.service) else { return Ok(false) };
-        let Reading::Records { mut asked, .. } = inspector.reading(call.spelling()) else { return Ok(false) };
+        let Reading::Records { mut asked, is_whole, .. } = inspector.reading(call.spelling()) else { return Ok(false) };
         asked.id.clear();
         let Some(database) = asked.database() else { return Ok(false) };
         // The first read of a table is its oldest.
@@ -136,7 +136,7 @@ impl GuestHost<'_, '_> {
             self.counts().unmigrated.insert(asked.clone());
         }
         let schema = self.schema(call, inspector, database).await?;
-        Ok(inspector.has_old_names(&asked, &json_of(reply), &schema))
+        Ok(inspector.has_old_form(&asked, &json_of(reply), is_whole, &schema))
     }
 
     /// Returns the description of a database, or null if it is missing or hidden.

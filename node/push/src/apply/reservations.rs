@@ -15,13 +15,17 @@ use crate::review::backlog;
 pub fn cancel(api: &Writer, reservations: &[Reservation], wanted: &[Reservation]) -> Result<()> {
     for Reservation { installation, topic, group } in reservations.iter().filter(|it| !wanted.contains(it)) {
         let inside = installation.as_ref().map(|name| api.inside(name));
-        try_reserve(inside.as_ref().unwrap_or(api), topic, group, Reserve { cancel: true, ..Reserve::default() })?;
+        let request = Reserve { cancel: true, ..Reserve::default() };
+        match send(inside.as_ref().unwrap_or(api), topic, group, request) {
+            Err(why) if is_not_allowed(&why) => {}
+            sent => sent?,
+        }
     }
     Ok(())
 }
 
 /// Tells the topics where their new consumers start. With `discard`, those skip the events that have waited for them.
-pub fn reserve(api: &Writer, report: &Report, steps: &[&Step], discard: bool) -> Result<()> {
+pub fn reserve(api: &Writer, steps: &[&Step], discard: bool) -> Result<()> {
     for new in steps {
         let Some(topic) = gained(new) else { continue };
         let mut request = Reserve::default();
@@ -31,13 +35,11 @@ pub fn reserve(api: &Writer, report: &Report, steps: &[&Step], discard: bool) ->
             None if discard && !new.entry.spec.code().is_declared_trigger() => request.discard = true,
             None => request.resume = resumes(new),
         }
-        if let Some(why) = try_reserve(api, topic, &new_group(new), request.clone())? {
-            let path = dotted(&new.entry.path);
-            if request.discard {
-                return Err(Error::Run(format!("{path}: its waiting events cannot be discarded: {why}")));
-            }
-            report.warn(&format!("{path} can miss events of the topic {topic}, which cannot be reserved: {why}"));
-        }
+        let failed = |why: Error| {
+            let (path, why) = (dotted(&new.entry.path), why.detail());
+            Error::Run(format!("{path} would miss events of the topic {topic}, which cannot be reserved: {why}"))
+        };
+        send(api, topic, &new_group(new), request).map_err(failed)?;
     }
     Ok(())
 }
@@ -47,24 +49,21 @@ pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<
     for old in steps {
         let Some(topic) = lost(old) else { continue };
         let request = Reserve { cancel: true, resume: true, ..Reserve::default() };
-        if let Some(why) = try_reserve(api, topic, &old_group(old), request)? {
-            report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
-        } else {
-            backlog::warn_of_collection(report, steps, old);
-        }
+        let failed = |why: Error| {
+            let (path, why) = (dotted(&old.entry.path), why.detail());
+            Error::Run(format!("{path} would lose its position in the topic {topic}: {why}"))
+        };
+        send(api, topic, &old_group(old), request).map_err(failed)?;
+        backlog::warn_of_collection(report, steps, old);
     }
     Ok(())
 }
 
-/// Calls `event.ReserveTrigger`, and returns the reason if it is not allowed.
-fn try_reserve(api: &Writer, topic: &str, group: &str, request: Reserve) -> Result<Option<String>> {
-    match api.write(event::RESERVE_TRIGGER, Both(ByGroup::new(topic, group), request)) {
-        Err(why) if is_not_allowed(&why) => Ok(Some(why.detail())),
-        result => result.map(|_| None),
-    }
+fn send(api: &Writer, topic: &str, group: &str, request: Reserve) -> Result<()> {
+    api.write(event::RESERVE_TRIGGER, Both(ByGroup::new(topic, group), request)).map(drop)
 }
 
-/// Returns whether the token or the account's quota does not allow a call. A push can go on without a reservation.
+/// Returns whether a call is refused for good, as it is for an installation that has been removed.
 fn is_not_allowed(why: &Error) -> bool {
     why.answer().is_some_and(|error| error.code < 500 || error.code == 507)
 }

@@ -4,6 +4,7 @@ use super::kinds;
 use super::planner::{Planner, Resolved};
 use crate::document::{Document, Field, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
+use crate::model::file::dotted;
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
 use crate::model::spec::Spec;
@@ -52,11 +53,11 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
                 .push("workers run this class. If they have stopped for good, --force deploys the script again".into());
             return Ok(());
         }
-        entry.warnings.push(
-            "workers run this class, but the script replaces them until they are restarted. \
-             `workers = true` prevents that"
-                .into(),
-        );
+        planner.plan.objections.push(format!(
+            "{}: workers run this class, but the script would replace them until they are restarted. \
+             `workers = true` prevents that",
+            dotted(&entry.path)
+        ));
     }
     // The release is not in the digest, which therefore tells whether anything else has changed.
     if let Spec::Code(code) = &mut entry.spec {

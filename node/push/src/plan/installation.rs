@@ -100,6 +100,7 @@ pub(super) fn decide(host: &mut Planner, step: &mut Step, inside: &Inside, mut p
         }
         add_migrations(step, pending, env);
     }
+    host.plan.objections.extend(plan.objections.iter().map(|why| format!("{}.{why}", dotted(&step.entry.path))));
     let reworded = |mistake| for_installer(mistake, &step.entry.name[0], inside, &plan.secrets);
     host.plan.mistakes.extend(plan.mistakes.into_iter().map(reworded));
     Ok(())

@@ -5,6 +5,7 @@ use crate::document::{Document, Field};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::archive::{self, Files};
 use crate::model::database::Database;
+use crate::model::file::dotted;
 use crate::model::kind::normal;
 use crate::model::live::Live;
 use crate::model::notes::Memo;
@@ -210,7 +211,7 @@ pub(super) fn add_repository(entry: &mut Entry) {
 }
 
 /// Refuses an update that would lose something, or adds a warning.
-pub(super) fn check_update(planner: &Planner, entry: &mut Entry) -> Result<()> {
+pub(super) fn check_update(planner: &mut Planner, entry: &mut Entry) -> Result<()> {
     let Some(live) = &entry.live else { return Ok(()) };
     match &entry.spec {
         Spec::Database(_) => {
@@ -220,7 +221,12 @@ pub(super) fn check_update(planner: &Planner, entry: &mut Entry) -> Result<()> {
             entry.warnings.extend(removed.map(|name| format!("tables.{name} {effect}")));
         }
         Spec::Search(new) if new.fields.is_given() && new.fields != entry.last_declared().search().fields => {
-            entry.warnings.push("fields: takes effect only when the index is created".into());
+            let why = "fields: the index exists, so it would go on checking the types with which it was created";
+            match entry.note.is_applied {
+                true => planner.plan.objections.push(format!("{}.{why}. Give it a new name", dotted(&entry.path))),
+                // The index may have been created with these very fields, which cannot be read.
+                false => entry.warnings.push(why.into()),
+            }
         }
         Spec::Provider(new) if new.client_secret.is_absent() && !live.hidden.is_empty() => {
             return refused(Problem::ErasesProviderSecret);

@@ -1,5 +1,5 @@
 //! Finds new code that could get records in their old form. A release changes the records in a table, but not their
-//! copies in workflow runs and the journals of retries. Published events follow renames and backfills, but no migration.
+//! copies in workflow runs. Published events follow renames and backfills, but no migration.
 
 use super::waiting::{self, may_use};
 use crate::api::calls::Reader;
@@ -23,8 +23,7 @@ struct Change<'a> {
     is_in_place: bool,
 }
 
-/// Describes each changed function or workflow that could misread the copies in events. Nothing tells
-/// whether a retry will come, so that gets only a warning.
+/// Describes each changed function or workflow that could misread the copies in events.
 pub fn readers(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     let mut found = waiting::readers(api, report, steps);
     for Step { entry: database, .. } in steps.iter().filter(|step| step.entry.kind == Kind::Database) {
@@ -43,19 +42,9 @@ pub fn readers(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migr
                 change.is_in_place |= converter.holds();
             }
             warn_of_old_names(report, steps, &table, [old, new]);
-            let mut retried = vec![];
             for Step { entry, .. } in steps.iter().filter(|step| change.concerns(step)) {
-                let path = dotted(&entry.path);
-                match change.copies_for(api, entry) {
-                    Some(copies) => found.push(format!("{path} changes together with {table}, but {copies}")),
-                    None => retried.extend(may_use(entry, name).then_some(path)),
-                }
-            }
-            if !retried.is_empty() {
-                let effect = format!(
-                    "a retry of work that failed before this release can get records of {table} in their old form"
-                );
-                report.warn(&format!("{}: {effect}", retried.join(", ")));
+                let describe = |copies| format!("{} changes together with {table}, but {copies}", dotted(&entry.path));
+                found.extend(change.copies_for(api, entry).map(describe));
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Finds the reasons why today's data does not fit an earlier set-up.
 
-use super::{adoption, outdated, survey};
+use super::{adoption, outdated, survey, uncovered};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::fetch::{self, conversions};
@@ -36,6 +36,9 @@ pub fn changes_in_place(api: &Reader, project: &str, earlier: &Earlier) -> Resul
 fn of_steps(api: &Reader, report: &Report, steps: &[Step], earlier: &Earlier) -> Result<Vec<String>> {
     let mut found = outdated::readers(api, report, steps, &[]);
     found.extend(triggers::objections(steps));
+    found.extend(
+        steps.iter().filter(|step| step.entry.kind.is_file_rules()).flat_map(|it| uncovered::objections(api, it)),
+    );
     for Step { entry, inner, .. } in steps.iter().filter(|step| step.action == Action::Update) {
         if let Some(earlier) = earlier.inside(entry) {
             let (path, inside) = (dotted(&entry.path), api.inside(&entry.name[0]));

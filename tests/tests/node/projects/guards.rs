@@ -169,6 +169,7 @@ async fn a_push_that_would_open_files_repeat_events_or_strand_values_needs_force
     let file = "files.'scans/$user/'.read = 'owner'
         files.'unused/'.read = 'users'
         topics.orders.groups.hook.webhook_url = 'http://127.0.0.1:9/hook'
+        search.products.fields = [{ name = 'price', type = 'number' }]
         databases.app.tables.notes.schema.properties.title = {}";
     project.write("commons.toml", file)?;
     project.done("push")?;
@@ -180,6 +181,7 @@ async fn a_push_that_would_open_files_repeat_events_or_strand_values_needs_force
         ("files.", "images.", "without the rule for \"scans/$user/\""),
         ("groups.hook", "groups.other", "reach the URL twice"),
         ("title", "name", "may hold title"),
+        ("'number'", "'string'", "search.products.fields: the index exists"),
     ] {
         project.write("commons.toml", file.replace(old, new))?;
         assert_has(&project.refused("push")?, &[objection, "--force"]);
@@ -188,6 +190,20 @@ async fn a_push_that_would_open_files_repeat_events_or_strand_values_needs_force
     project
         .write("commons.toml", file.replace("unused", "other").replace("$user/'.read = 'owner'", "'.read = 'users'"))?;
     project.done("push")?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_rollback_that_would_open_files_needs_force() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "shop").await?;
+    for file in ["files.'other/'.read = 'users'", "files.'other/'.read = 'users'\nfiles.'scans/'.read = 'users'"] {
+        project.write("commons.toml", file)?;
+        project.done("push")?;
+    }
+    project.call("space.Create", json!({"name": "scans/a.txt", "object": "aGk="})).await?;
+    assert_has(&project.refused("rollback")?, &["without the rule for \"scans/\"", "--force"]);
+    project.done("rollback --force")?;
     node.check_no_panic()
 }
 

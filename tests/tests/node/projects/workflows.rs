@@ -128,10 +128,6 @@ async fn a_push_that_renames_a_field_warns_of_the_unfinished_runs_that_could_mis
     edit("", "price")?;
     project.done("push")?;
     edit("renamed.price = 'fee'", "fee")?;
-    assert_has(
-        &project.run("push --dry-run")?.err,
-        &["workflows.greet: a retry of work that failed before this release"],
-    );
     project.call("workflow.Start", json!({"name": "greet", "id": "a"})).await?;
     let is_listed = || async {
         let page = project.call("workflow.List", json!({"name": "greet", "status": "running"})).await?;

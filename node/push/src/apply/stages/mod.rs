@@ -177,7 +177,7 @@ impl<'a> Rollout<'a> {
             self.generation = writers::generation_of(&self.history.0[0].project, &code).unwrap_or(0);
         }
         writers::admit_returning(self.api, &self.history.0[0].project, &all)?;
-        reservations::reserve(self.api, self.report, &all, self.options.discards_waiting_events)?;
+        reservations::reserve(self.api, &all, self.options.discards_waiting_events)?;
         self.close_affected_rules(data.iter().chain(&removals).collect())?;
         for mut step in data {
             at(&dotted(&step.entry.path), self.switch_entry(&mut step))?;

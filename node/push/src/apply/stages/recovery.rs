@@ -85,7 +85,7 @@ impl Rollout<'_> {
         let all = Vec::from_iter(&plan.steps);
         let reserved = reservations::cancel(api, &self.history.0[0].reservations, &[])
             .and_then(|()| reservations::keep_positions(api, self.report, &all))
-            .and_then(|()| reservations::reserve(api, self.report, &all, false));
+            .and_then(|()| reservations::reserve(api, &all, false));
         failures.extend(reserved.err().as_ref().map(Error::detail));
         failures.extend(writers::admit_returning(api, &project, &all).err().as_ref().map(Error::detail));
         triggers::successors_first(&mut plan.steps);

@@ -43,8 +43,8 @@ impl Inspector for RecordInspector {
         all_records(reply).flat_map(|record| linked_in(table, record, schema)).collect()
     }
 
-    fn has_old_names(&self, table: &Target, reply: &Value, schema: &Value) -> bool {
-        replies::has_old_names(table, reply, schema)
+    fn has_old_form(&self, table: &Target, reply: &Value, is_whole: bool, schema: &Value) -> bool {
+        replies::has_old_names(table, reply, schema) || (is_whole && replies::lacks_backfill(table, reply, schema))
     }
 
     fn results(&self, changes: &[Change], reply: &Value) -> Vec<Written> {

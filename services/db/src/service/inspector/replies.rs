@@ -48,6 +48,12 @@ pub fn has_old_names(table: &Target, reply: &Value, schema: &Value) -> bool {
         .any(|(old, new)| all_records(reply).any(|record| record.get(old).is_some() && record.get(new).is_none()))
 }
 
+pub fn lacks_backfill(table: &Target, reply: &Value, schema: &Value) -> bool {
+    let Some((_, name)) = table.place.split_once('/') else { return false };
+    let mut filled = schema["tables"][name]["backfill"].as_object().into_iter().flatten();
+    filled.any(|(field, _)| all_records(reply).any(|record| record.get(field).is_none()))
+}
+
 /// Returns the result of the write at the position `at` of a batch or a transaction, or else of the request itself.
 pub fn result(target: &Target, at: usize, reply: &Value) -> Written {
     let field = |one: &str, many: &str| reply.get(many).map_or(&reply[one], |all| &all[at]);

@@ -64,7 +64,8 @@ pub fn reading(call: Call) -> Reading {
     let request = parse(call);
     if is_one_of(call, &["Read", "Get", "Search"]) {
         let (has_filter, has_links) = (is_set(&request["query"]), is_set(&request["expand"]));
-        Reading::Records { asked: target(call, &request, &request), has_filter, has_links }
+        let is_whole = !is_set(&request["fields"]);
+        Reading::Records { asked: target(call, &request, &request), has_filter, has_links, is_whole }
     } else if is_one_of(call, &["Sql"]) {
         Reading::Query { database: normal(&text(&request["database"]).unwrap_or_default()) }
     } else {
