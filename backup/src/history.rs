@@ -10,6 +10,8 @@
 //! Of two copies that claim at once, at least one lists the other's file. A copy that knows a claim was made after that
 //! claim was committed, and so has all the data that was stored under it. Everything under one id therefore belongs to
 //! one sequence of writes.
+//!
+//! A cluster that knows its data directories to be copies forks before its first claim, even if the original is silent.
 
 use crate::api::{BackupHistory, CheckClaimsRequest, ClaimBackupsRequest, Cluster};
 use crate::manifest::{CLAIMS, Fork, LOST_WRITES, is_name};

@@ -29,14 +29,14 @@ pub struct Topology {
 /// The default number of replicas of each group.
 pub const REPLICATION_DEFAULT: u8 = 3;
 
-/// Whether a replica is meant to stay in its group.
+/// Whether a replica has been retired. [`crate::meta::planning`] decides whether it is meant to stay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReplicaStage {
     /// It belongs to its group, or is about to.
     #[default]
     #[serde(rename = "Here")]
     Active,
-    /// It is being removed from its group, and is deleted afterwards.
+    /// It is retired: its group's leader may remove it, and it is deleted afterwards. That is never undone.
     Leaving,
 }
 
@@ -91,6 +91,18 @@ impl Topology {
         self.placed.push(Placement { group, replica, node, stage: ReplicaStage::Active });
         self.placed.sort_unstable();
         replica
+    }
+
+    /// Retires a replica, which cannot be undone (P30).
+    pub fn retire(&mut self, replica: ReplicaId) {
+        for placed in self.placed.iter_mut().filter(|placed| placed.replica == replica) {
+            placed.stage = ReplicaStage::Leaving;
+        }
+    }
+
+    /// The replicas of a group that are not retired, oldest first.
+    pub fn active(&self, group: GroupId) -> impl Iterator<Item = &Placement> + Clone {
+        self.of(group).filter(|placed| placed.stage == ReplicaStage::Active)
     }
 
     /// The group that owns an entity.

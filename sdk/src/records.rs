@@ -40,8 +40,9 @@ pub trait Inspector: Send + Sync {
     fn records(&self, table: &Target, reply: &Value) -> Vec<(Target, Record)>;
     /// Returns the records of other tables that such a reply includes.
     fn linked_records(&self, table: &Target, reply: &Value, schema: &Value) -> Vec<(Target, Record)>;
-    /// Returns whether a record of such a reply has a field only under a name that it no longer has.
-    fn has_old_names(&self, table: &Target, reply: &Value, schema: &Value) -> bool;
+    /// Returns whether a record of such a reply has a field only under a name that it no longer has. If the records are
+    /// whole, one that lacks a backfilled field counts too.
+    fn has_old_form(&self, table: &Target, reply: &Value, is_whole: bool, schema: &Value) -> bool;
     /// Returns the result of each change of a write.
     fn results(&self, changes: &[Change], reply: &Value) -> Vec<Written>;
     /// Returns whether two replies to a [query](Reading::Query) have the same result.
@@ -79,6 +80,8 @@ pub enum Reading {
         /// Whether a record can be left out although it exists.
         has_filter: bool,
         has_links: bool,
+        /// Whether the records have all their fields.
+        is_whole: bool,
     },
     /// Rows without versions, from any table of the database.
     Query {

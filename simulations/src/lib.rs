@@ -18,9 +18,13 @@ mod guests;
 #[cfg(test)]
 mod hunt;
 pub mod invariants;
+#[cfg(test)]
+mod membership;
 pub mod node;
 pub mod oracle;
 pub mod outside;
+#[cfg(test)]
+mod partitions;
 mod probe;
 pub mod run;
 pub mod scale;

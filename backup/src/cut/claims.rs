@@ -148,6 +148,7 @@ impl Agent {
 
     /// Answers a request on the meta group's leader, and returns the encoded reply.
     pub(super) async fn serve_history(&self, request: HistoryRequest) -> Result<Vec<u8>, Error> {
+        self.fork_if_cloned().await?;
         let history = match request {
             HistoryRequest::Claim => {
                 let mut issuer = self.issuer.lock().await;
@@ -170,6 +171,18 @@ impl Agent {
         wire::endpoint::encode(&history)
     }
 
+    /// Leaves the original's history, without waiting for a sign that the original still exists.
+    async fn fork_if_cloned(&self) -> Result<(), Error> {
+        let Some(cloned_ns) = self.parts.host.cloned_ns().await else { return Ok(()) };
+        let (gate, _) = self.replica(GroupId::META)?;
+        cluster::meta::caught_up(&**gate).await.map_err(|why| reasons::NO_LEADER.refuse(why.to_string()))?;
+        let history = self.read_ledger()?.history();
+        if history.forked_ns < cloned_ns {
+            self.fork(&history.id).await?;
+        }
+        Ok(())
+    }
+
     async fn fork(&self, from: &str) -> Result<BackupHistory, Error> {
         let (host, _changing) = (&self.parts.host, self.issuer.lock().await);
         let fork = |ledger: &mut Ledger| {
@@ -179,7 +192,11 @@ impl Agent {
                 ledger.history = format!("{:016x}{:016x}", host.random() ^ now_ns.swap_bytes() as u64, host.random());
                 ledger.fork = Some((from.into(), now_ns - now_ns % MS + MS));
                 let id = &ledger.history;
-                tracing::warn!(from, id, "another copy of this cluster writes backups too, so they get a new id");
+                tracing::warn!(
+                    from,
+                    id,
+                    "another copy of this cluster may write backups too, so this one's get a new id"
+                );
             }
             ledger.history()
         };

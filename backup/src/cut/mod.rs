@@ -65,6 +65,10 @@ pub trait Host: Send + Sync + 'static {
     fn random(&self) -> u64;
     /// The cluster secret in use, followed by those that are also accepted.
     fn secrets(&self) -> Vec<Secret>;
+    /// If the cluster has just started on copies of its data directories, returns when this node did so (P44).
+    fn cloned_ns(&self) -> BoxFuture<'static, Option<i64>> {
+        Box::pin(async { None })
+    }
 }
 
 /// The dependencies that are needed to create an [`Agent`].

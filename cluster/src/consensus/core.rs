@@ -185,6 +185,8 @@ impl Core {
                 held_bytes: 0,
                 pressure: 0,
                 peers: Vec::new(),
+                has_pending_change: false,
+                copy: None,
             }),
         }
     }
@@ -243,7 +245,9 @@ impl Core {
     fn insert_replica(&mut self, seed: &ReplicaSeed, now: Duration) -> Result<(), Damage> {
         let slot = match seed.health {
             LogHealth::Damaged => ReplicaEntry::Damaged(seed.replica),
-            LogHealth::Whole => ReplicaEntry::Live(Box::new(Replica::open(seed, now, &self.settings)?)),
+            LogHealth::Whole | LogHealth::Copied => {
+                ReplicaEntry::Live(Box::new(Replica::open(seed, now, &self.settings)?))
+            }
         };
         self.groups.insert(seed.group, slot);
         self.touched.insert(seed.group);

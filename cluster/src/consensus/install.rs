@@ -4,6 +4,7 @@
 //! Then the state engine *flips* to that generation, and only after that is the log reset.
 
 use super::convert::conf_from_raft;
+use super::copy_state::Copied;
 use super::effect::Effect;
 use super::in_progress::{Install, InstallPhase};
 use super::input::{BatchId, Generation, StagedSnapshot};
@@ -22,6 +23,8 @@ impl Replica {
         let discard = Effect::Discard { group: self.group, generation: staged.generation };
         // Raft §3: no second snapshot while one installs.
         let busy = self.installing() && !settings.mutants.has(Mutant::TickInstalling);
+        // P44: the sender may be a deposed leader.
+        let busy = busy || self.copied.as_ref().is_some_and(Copied::is_asking);
         let message = pb::Message::parse_from_carllerche_bytes(&staged.message).ok();
         let fits =
             |message: &pb::Message| message.get_msg_type() == pb::MessageType::MsgSnapshot && message.to == self.id.0;

@@ -132,6 +132,12 @@ impl Memory {
         self.entries.iter().filter(|entry| entry.index > index).map(entry_to_log).collect()
     }
 
+    /// Whether an entry after `index` changes the members.
+    pub(super) fn has_change_after(&self, index: u64) -> bool {
+        let mut later = self.entries.iter().rev().take_while(|entry| entry.index > index);
+        later.any(|entry| entry.get_entry_type() != pb::EntryType::EntryNormal)
+    }
+
     /// Returns the index of the first entry, and the entries in `indexes` that are still in memory. It stops at
     /// `bytes_max`, but not before it has two entries. Membership changes are returned with empty data.
     pub(super) fn slice(&self, indexes: RangeInclusive<u64>, bytes_max: usize) -> (Index, Vec<(Term, Bytes)>) {

@@ -18,6 +18,8 @@
 mod archive;
 mod commits;
 mod convert;
+mod copied;
+mod copy_state;
 mod core;
 mod delayed;
 mod effect;
@@ -55,6 +57,7 @@ mod view;
 mod windows;
 
 pub use self::core::Core;
+pub use copy_state::CopyView;
 pub use effect::{ChangeRejection, Committed, Effect, EntryPayload, Outcome, Sync};
 pub use failover::FailedDial;
 pub use input::{BatchId, Change, Generation, Input, SnapshotHandle, SnapshotId, StagedSnapshot, Ticket};

@@ -85,6 +85,26 @@ pub enum Mutant {
     LeaseFromRequest,
     /// A leader starts a second full round for a duplicated request (P26).
     RepeatedRequests,
+    /// A replica from a copy takes part like any other (P44).
+    CopyTakesPart,
+    /// A copy waits only for enough answers to make a majority (P44).
+    CopyAsksMajority,
+    /// A copy does not wait for the answers of learners (P44).
+    CopySkipsLearners,
+    /// A copy asks the members that it remembers, although an answer names newer ones (P44).
+    CopyKeepsMembers,
+    /// A copy accepts answers that were meant for an earlier process (P44).
+    CopyTakesOldAnswers,
+    /// A copy does not take the highest term of the answers (P44).
+    CopyKeepsTerm,
+    /// A copy grants a vote in the highest term of the answers (P44).
+    CopyVotesAgain,
+    /// A copy votes for a log that is older than an answer (P44).
+    CopyVotesForOldLog,
+    /// A copy campaigns before it has caught up (P44).
+    CopyCampaigns,
+    /// A copy counts as saved before what it has learned is on disk (P44).
+    CopySavedBeforeSync,
 }
 
 /// Declares `Mutants`, a set of the variants of an enum. This is a macro so that each crate's own feature `mutants`

@@ -51,6 +51,7 @@ impl Replica {
             }
             self.process_one_ready(now, next_batch, settings, out);
         }
+        self.advance_copy(settings);
         self.emit_role(out);
         self.request_snapshot_build(now, settings, out);
         self.pace_catching_up(settings);

@@ -1,5 +1,6 @@
 //! One replica: the `RawNode` of raft-rs, and the additional state that our own rules need.
 
+use super::copy_state::Copied;
 use super::delayed::{Delayed, Proposal};
 use super::effect::{Effect, Outcome};
 use super::holds::{ArchiveHold, VoterHold};
@@ -14,7 +15,7 @@ use super::read_queue::{Lease, Reads};
 use super::recent_commit::RecentCommit;
 use super::restart::{empty_append, recover};
 use super::role::{Role, role_of};
-use super::seed::{Conf, Damage, ReplicaSeed};
+use super::seed::{Conf, Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
 use super::unsynced::Unsynced;
 use crate::invariants::indexes_in_order;
@@ -71,6 +72,8 @@ pub(super) struct Replica {
     /// (Raft §7).
     pub(super) campaigns: u64,
     pub(super) failover: Failover,
+    /// Set if the replica was opened from a copy of a data directory (P44).
+    pub(super) copied: Option<Copied>,
     /// True until the first tick after opening.
     pub(super) fresh: bool,
     /// The peers that were active when raft-rs last reset its activity flags.
@@ -114,6 +117,7 @@ impl Replica {
         let voter_hold = VoterHold { after: start, announced: start, dropped_before: 0 };
         let node = RawNode::new(&config, recovered.memory, &logger()).map_err(damaged)?;
         let recent_commit = RecentCommit::new(node.raft.raft_log.committed);
+        let is_copy = seed.health == LogHealth::Copied && !settings.mutants.has(Mutant::CopyTakesPart);
         Ok(Replica {
             group: seed.group,
             id: seed.replica,
@@ -145,6 +149,7 @@ impl Replica {
             refuse_votes_until: now + settings.election_max(),
             campaigns: 0,
             failover: Failover::default(),
+            copied: is_copy.then(Copied::new),
             fresh: true,
             active_before: BTreeSet::new(),
             emitted_role: None,

@@ -4,7 +4,8 @@
 //! The `commit` of a heartbeat never exceeds what the receiver acknowledged to that leader, and a committed entry is
 //! never truncated. So a log that lacks that entry has been rolled back. raft-rs would panic if the log is shorter, and
 //! would apply the wrong entries if the log holds an older leader's entries there. The check has a limit: a leader
-//! elected since the rollback knows of no acknowledgement, and treats the replica as one that lags.
+//! elected since the rollback knows of no acknowledgement, and treats the replica as one that lags. A replica that
+//! knows itself to be a copy is safe in that case too, see [`super::copied`].
 
 use super::replica::Replica;
 use super::seed::Damage;

@@ -5,7 +5,7 @@ use storage::log::{Entry, HardState, Start};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// A group's membership. Lists are sorted.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Conf {
     pub voters: Vec<ReplicaId>,
     pub learners: Vec<ReplicaId>,
@@ -40,6 +40,9 @@ impl Conf {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogHealth {
     Whole,
+    /// The log comes from a copy of a data directory, and may be old. The replica takes part only when the other members
+    /// have told it what it may have forgotten (P44).
+    Copied,
     /// The log may have lost acknowledged data. The replica never votes, acknowledges or leads again, and the meta
     /// group replaces it.
     Damaged,

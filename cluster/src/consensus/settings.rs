@@ -10,6 +10,8 @@ pub struct Settings {
     pub boot: u64,
     /// The seed of the election timeouts. Replicas get different timeouts from the same seed.
     pub seed: u64,
+    /// Whether the node has started on a copy of its data directory (P44).
+    pub is_copy: bool,
     pub tick: Duration,
     /// Shortest election time-out, in ticks; the longest is twice that.
     pub election_ticks: usize,
@@ -67,6 +69,7 @@ impl Default for Settings {
         Settings {
             boot: 0,
             seed: 0,
+            is_copy: false,
             tick: Duration::from_millis(50),
             election_ticks: 12,
             heartbeat_ticks: 5,

@@ -1,6 +1,7 @@
 //! Passes peers' messages, proposals and ticks to raft-rs. The messages listed in Raft §1.2 are dropped before the
 //! library sees them.
 
+use super::copy_state::Copied;
 use super::effect::{Effect, Outcome};
 use super::input::Ticket;
 use super::mutants::Mutant;
@@ -43,6 +44,13 @@ impl Replica {
         if to != self.id || message.to != self.id.0 || message.from == raft::INVALID_ID {
             return Ok(());
         }
+        if matches!(message.get_msg_type(), MsgAppend | MsgHeartbeat) && self.is_of_second_leader(&message) {
+            return Ok(());
+        }
+        self.check_rollback(&message)?;
+        if !self.screen_for_copies(&message, settings) {
+            return Ok(());
+        }
         let mutants = settings.mutants;
         let dropped = match message.get_msg_type() {
             // A follower would silently forward the proposal and return `Ok(())` without an index (Raft §1.2).
@@ -60,7 +68,6 @@ impl Replica {
             }
             // Raft §3, §4: this message starts a campaign.
             MsgTimeoutNow => self.must_not_campaign(settings),
-            MsgAppend | MsgHeartbeat => self.is_of_second_leader(&message),
             _ => false,
         };
         if dropped {
@@ -73,7 +80,6 @@ impl Replica {
         if message.get_msg_type() == MsgReadIndex && self.is_repeated_request(&message, settings) {
             return Ok(());
         }
-        self.check_rollback(&message)?;
         if message.get_msg_type() == MsgTimeoutNow {
             self.forfeit_lease();
         }
@@ -98,8 +104,12 @@ impl Replica {
 
     /// Whether a campaign would panic in raft-rs. It would during a snapshot installation (Raft §3), and in a follower
     /// that became the sole voter before its log was synced (Raft §4). A leader with an unsynced log keeps ticking,
-    /// because its learners need heartbeats.
+    /// because its learners need heartbeats. A replica from a copy must catch up first (P44).
     pub(super) fn must_not_campaign(&self, settings: &Settings) -> bool {
+        let may_campaign = |copied: &Copied| !copied.is_asking() && settings.mutants.has(Mutant::CopyCampaigns);
+        if self.copied.as_ref().is_some_and(|copied| copied.is_behind() && !may_campaign(copied)) {
+            return true;
+        }
         if self.installing() && !settings.mutants.has(Mutant::TickInstalling) {
             return true;
         }
@@ -116,6 +126,7 @@ impl Replica {
 
     /// Advances the replica's Raft timers. This runs at most once per batch of inputs (Raft §1.3).
     pub(super) fn tick(&mut self, settings: &Settings) {
+        self.tick_copy(settings);
         if self.must_not_campaign(settings) {
             return;
         }

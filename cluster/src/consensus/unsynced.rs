@@ -32,6 +32,11 @@ impl Unsynced {
         self.queue.back()
     }
 
+    /// Whether the `Ready` with this number, or an earlier one, is still waiting.
+    pub(super) fn has_any_up_to(&self, number: u64) -> bool {
+        self.queue.front().is_some_and(|oldest| oldest.number <= number)
+    }
+
     /// Removes and returns every `Ready` that waited for `batch` or an earlier one.
     pub(super) fn take_until(&mut self, batch: BatchId) -> Vec<Pending> {
         let done = self.queue.iter().take_while(|pending| pending.batch.is_some_and(|id| id <= batch)).count();

@@ -1,5 +1,6 @@
 //! Read-only views of a replica and its peers, for status reports and membership decisions.
 
+use super::copy_state::CopyView;
 use super::holds::Holder;
 use super::replica::Replica;
 use super::role::{Role, role_of};
@@ -38,6 +39,10 @@ pub struct GroupView {
     pub pressure: u8,
     /// The progress of the other replicas, sorted by id. It is empty except on a leader.
     pub peers: Vec<PeerView>,
+    /// Whether the log has a change of the members that `conf` does not show yet. It may be committed.
+    pub has_pending_change: bool,
+    /// Set if the replica was opened from a copy of a data directory (P44).
+    pub copy: Option<CopyView>,
 }
 
 /// A peer's progress, as its leader knows it.
@@ -117,6 +122,8 @@ impl Replica {
             held_bytes: self.held_bytes(),
             pressure: self.outgoing.pressure(self.bytes_held_for(Holder::Transfer), settings),
             peers,
+            has_pending_change: self.node.store().has_change_after(self.emitted),
+            copy: self.copied.as_ref().map(|copied| copied.view(self.id, settings)),
         }
     }
 }

@@ -65,13 +65,18 @@ impl Member {
         }
     }
 
-    /// Builds an overview by asking every node, which needs no meta leader. The overview's `leader` is node 0. Returns
+    /// Asks every node to describe its replicas, which needs no meta leader. Returns the newest meta and the answers, or
     /// `None` before format 4, because older nodes do not support the request.
-    pub async fn overview_without_leader(&self) -> Option<Overview> {
+    pub async fn surveys(&self) -> Option<(Arc<Meta>, Vec<Survey>)> {
         if self.inner.current_meta().active < Format::V4 {
             return None;
         }
-        let (meta, surveys) = self.inner.survey_all(&BTreeSet::new()).await;
+        Some(self.inner.survey_all(&BTreeSet::new()).await)
+    }
+
+    /// Builds an overview from [`Member::surveys`]. Its `leader` is node 0.
+    pub async fn overview_without_leader(&self) -> Option<Overview> {
+        let (meta, surveys) = self.surveys().await?;
         let heard = surveys.into_iter().map(|survey| AgedReport { age_ms: 0, report: survey.report }).collect();
         Some(Overview { meta: (*meta).clone(), leader: NodeId(0), heard })
     }
@@ -141,7 +146,7 @@ impl MemberState {
         let (report, lease) = (self.report_of(meta.version(), views), self.lock_lease());
         let silence = self.others(&meta).into_iter().map(|node| (node, self.silence(&lease, node))).collect();
         let (meta, floor, evicted) = ((*meta).clone(), self.parts.floor, lease.evicted().clone());
-        MetaResponse::Survey(Box::new(Survey { report, meta, floor, holdings, silence, evicted }))
+        MetaResponse::survey(Survey { report, meta, floor, holdings, silence, evicted })
     }
 
     fn silence(&self, lease: &NodeLease, node: NodeId) -> Duration {

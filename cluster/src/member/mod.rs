@@ -8,6 +8,7 @@
 mod clock;
 mod contact;
 mod controller_task;
+mod copied;
 mod disk;
 mod eviction;
 mod meta_client;
@@ -32,6 +33,7 @@ use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use storage::replica::ReplicaStore;
@@ -68,6 +70,8 @@ pub struct MemberParts {
     /// The lowest replica id that this data directory may open. Replicas with lower ids never belonged to it, or were
     /// lost.
     pub floor: ReplicaId,
+    /// Whether the data directory is a copy (P44).
+    pub is_copy: bool,
     pub engine: Arc<dyn Engine>,
     /// The token that callers present to any node of the cluster. It is sent to nodes that join.
     pub token: String,
@@ -114,6 +118,10 @@ struct MemberState {
     transfers: Mutex<BTreeMap<GroupId, ReplicaId>>,
     /// Whether this incarnation is registered in meta, or why it is not.
     registered: watch::Sender<Result<(), RegistrationBlocker>>,
+    /// The next replica id when this incarnation was registered. No earlier one can have held a replica from there on.
+    first_new_replica: OnceLock<ReplicaId>,
+    /// See [`Member::is_clone`].
+    may_be_clone: AtomicBool,
 }
 
 /// Why a node is not registered yet.
@@ -156,6 +164,8 @@ impl Member {
             controller: Mutex::default(),
             transfers: Mutex::default(),
             registered,
+            first_new_replica: OnceLock::new(),
+            may_be_clone: parts.is_copy.into(),
             parts,
         };
         // If this node needs a lease, consensus is suspended here, before the caller connects it to the network.

@@ -204,7 +204,7 @@ impl MemberState {
         let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
         let wanted = self.lock_transfers().get(&view.group).copied();
         let group = view.group;
-        let request = match reconciler::next(view, &placed, wanted) {
+        let request = match reconciler::next(view, &placed, meta.topology.replication, wanted) {
             None => return,
             Some(MembershipAction::HandOver(to)) => {
                 tracing::debug!(%group, %to, "transferring leadership");
@@ -258,6 +258,7 @@ async fn register(inner: Arc<MemberState>) {
         let state = match inner.ask_leader(&MetaRequest::Register(inner.parts.me.clone())).await {
             Ok(MetaResponse::Registered(meta)) => {
                 inner.adopt_meta(&meta);
+                let _ = inner.first_new_replica.set(meta.topology.next_replica);
                 Ok(())
             }
             Ok(MetaResponse::Refused(why)) => Err(RegistrationBlocker::Refused(why)),

@@ -1,6 +1,7 @@
 //! Creates, opens and destroys this node's replicas so that they match the placement in meta.
 
 use super::MemberState;
+use crate::consensus::LogHealth;
 use crate::meta::Meta;
 use crate::meta::eviction::{Rebuild, rebuild_on};
 use crate::meta::reconciler::has_dropped;
@@ -39,8 +40,11 @@ impl MemberState {
         let engine = self.parts.engine.clone();
         let made = tokio::task::spawn_blocking(move || runtime::join(&engine, group, replica)).await;
         match made {
-            Ok(Ok((seed, store))) => {
+            Ok(Ok((mut seed, store))) => {
                 tracing::debug!(%group, %replica, "created a replica on this node");
+                if self.may_have_forgotten(replica) {
+                    seed.health = LogHealth::Copied;
+                }
                 // The request fails only if the node is stopping.
                 let _ = (self.send_request)(runtime::LoopRequest::Open { seed, store });
             }

@@ -1,11 +1,10 @@
-//! Records which nodes are down, and restricts placement while any is (P30).
+//! Records which nodes are down. Placement is restricted while any is (P30).
 
 use super::Meta;
-use crate::topology::ReplicaStage;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::Format;
-use wire::ids::{GroupId, NodeId};
+use wire::ids::NodeId;
 
 /// The state of a node that has stopped reporting. It ends with the node's next report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,27 +32,6 @@ pub fn record(meta: &mut Meta, absent: &BTreeMap<NodeId, Absence>) {
     meta.absent = states.collect();
 }
 
-/// Whether any group has a replica on an absent node.
-pub(super) fn is_degraded(meta: &Meta) -> bool {
-    meta.topology.placed.iter().any(|placed| meta.absent.contains_key(&placed.node))
-}
-
-/// Restricts the planned nodes of a group to the moves that cannot wait until all nodes are back. No replica moves just
-/// for balance, and no replica leaves a running node while another replica of the group is on an absent node.
-pub(super) fn urgent_moves(meta: &Meta, group: GroupId, planned: &[NodeId]) -> Vec<NodeId> {
-    let is_absent = |node: &NodeId| meta.absent.contains_key(node);
-    let placed = meta.topology.of(group);
-    let is_short = placed.clone().any(|placed| is_absent(&placed.node));
-    let stays = |node: &NodeId| meta.takes_replicas(*node) || (is_short && !is_absent(node));
-    let active = placed.clone().filter(|placed| placed.stage == ReplicaStage::Active);
-    let mut nodes: Vec<NodeId> = active.map(|placed| placed.node).filter(stays).collect();
-    let mut candidates: Vec<NodeId> = planned.iter().copied().filter(|node| !nodes.contains(node)).collect();
-    candidates.sort_by_key(|node| (is_absent(node), placed.clone().any(|placed| placed.node == *node)));
-    candidates.truncate(planned.len().saturating_sub(nodes.len()));
-    nodes.extend(candidates);
-    nodes
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -63,7 +41,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     fn leaving(meta: &Meta) -> BTreeSet<u64> {
-        let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
+        let departing = crate::meta::planning::departing(meta);
+        let leaving = meta.topology.placed.iter().filter(|placed| departing.contains(&placed.replica));
         leaving.map(|placed| placed.node.0).collect()
     }
 

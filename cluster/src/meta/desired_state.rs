@@ -84,25 +84,21 @@ mod tests {
     use super::*;
     use crate::meta::controller::{plan, register};
     use crate::meta::tests::{meta, row};
-    use crate::topology::ReplicaStage;
+    use crate::topology::Placement;
 
     const N: fn(u64) -> NodeId = NodeId;
 
     #[test]
     fn draining_moves_all_replicas_off_a_node_and_can_be_cancelled() {
         let mut meta = meta(4);
-        // Drop the replicas that were replaced when the fourth node joined, so that no move waits for them.
-        meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
         set(&mut meta, N(2), Some(DesiredState::Drain), false).unwrap();
         let once = meta.clone();
         set(&mut meta, N(2), Some(DesiredState::Drain), false).unwrap();
         assert_eq!(meta, once);
         plan(&mut meta).unwrap();
-        let stages = |meta: &Meta| -> Vec<_> {
-            let on = meta.topology.placed.iter().filter(|placed| placed.node == N(2));
-            on.map(|placed| placed.stage).collect()
-        };
-        assert!(stages(&meta).iter().all(|stage| *stage == ReplicaStage::Leaving), "{meta:?}");
+        let departing = crate::meta::planning::departing(&meta);
+        let stays = |placed: &Placement| !departing.contains(&placed.replica);
+        assert!(meta.topology.placed.iter().all(|placed| stays(placed) == (placed.node != N(2))), "{meta:?}");
         retire(&mut meta);
         assert!(meta.node(N(2)).is_some(), "a drained node stays in the cluster");
         set(&mut meta, N(2), None, false).unwrap();

@@ -44,7 +44,7 @@ pub fn all(meta: &Meta) -> impl Iterator<Item = (Placement, Difference)> {
     meta.topology.all().filter(|_| !meta.differences.is_empty()).flat_map(|group| of(meta, group))
 }
 
-/// Marks the group's replicas on `nodes` as leaving. The placement controller creates new ones when they have left.
+/// Retires the group's replicas on `nodes`. The placement controller creates new ones when they have left.
 pub fn replace(meta: &mut Meta, group: GroupId, nodes: &BTreeSet<NodeId>) -> Result<(), String> {
     let (number, differing) = (group.0, of(meta, group));
     if let Some(node) = nodes.iter().find(|node| !differing.iter().any(|(placed, _)| placed.node == **node)) {
@@ -60,18 +60,15 @@ pub fn replace(meta: &mut Meta, group: GroupId, nodes: &BTreeSet<NodeId>) -> Res
     if let Some(down) = staying.iter().find(|node| meta.absent.contains_key(node)) {
         return Err(format!("{down} is down, and group {number} needs it for its quorum. Start or replace it first"));
     }
-    for placed in meta.topology.placed.iter_mut().filter(|placed| placed.group == group) {
-        if nodes.contains(&placed.node) {
-            placed.stage = ReplicaStage::Leaving;
-        }
-    }
+    let replaced = differing.iter().filter(|(placed, _)| nodes.contains(&placed.node));
+    replaced.for_each(|(placed, _)| meta.topology.retire(placed.replica));
     Ok(())
 }
 
 /// Whether a group must get no new replica yet. Until a differing replica has left, it could lead and send its rows to
 /// the new one. A group does not wait if one of its other replicas is down, because the removal may then be impossible.
 pub(super) fn delays_placement(meta: &Meta, group: GroupId) -> bool {
-    let staying = || meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
+    let staying = || meta.topology.active(group);
     of(meta, group).iter().any(|(placed, _)| placed.stage == ReplicaStage::Leaving)
         && staying().next().is_some()
         && staying().all(|placed| !meta.absent.contains_key(&placed.node))

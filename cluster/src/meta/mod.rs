@@ -10,13 +10,14 @@ pub mod eviction;
 mod key;
 mod lease;
 mod migration;
-mod planning;
+pub mod planning;
 pub mod reconciler;
 pub mod recover;
 mod released_text;
 pub mod replication;
 mod report;
 pub mod request;
+pub mod retirement;
 mod rows;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -8,7 +8,8 @@
 use super::Meta;
 use crate::consensus::{Change, GroupView, PeerView, Role};
 use crate::topology::{Placement, ReplicaStage};
-use wire::ids::{GroupId, ReplicaId};
+use std::ops::Range;
+use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// The next step for a group's leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,9 +26,18 @@ pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
 }
 
-/// Returns the next step for the leader in `view`, if any. `placed` lists all replicas that meta has for the group, and
-/// `wanted` is the replica that should lead.
-pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -> Option<MembershipAction> {
+/// Whether a node that has started on a copy of its directory has every replica up to date on disk (P44). `old_ids` are
+/// the ids that the original directory may have used, so those replicas count even before they are created again.
+pub fn copy_has_caught_up(meta: &Meta, node: NodeId, old_ids: Range<ReplicaId>, views: &[GroupView]) -> bool {
+    let here = meta.topology.placed.iter().filter(|placed| placed.node == node && placed.stage == ReplicaStage::Active);
+    let mut old = here.filter(|placed| old_ids.contains(&placed.replica));
+    old.all(|placed| views.iter().any(|view| view.replica == placed.replica))
+        && views.iter().all(|view| view.copy.as_ref().is_none_or(|copy| copy.is_saved))
+}
+
+/// Returns the next step for the leader in `view`, if any. `placed` lists all replicas that meta has for the group,
+/// `factor` is the replication factor, and `wanted` is the replica that should lead.
+pub fn next(view: &GroupView, placed: &[Placement], factor: u8, wanted: Option<ReplicaId>) -> Option<MembershipAction> {
     let joint = !view.conf.voters_outgoing.is_empty();
     if view.role != Role::Leader || !view.serving || joint || placed.is_empty() {
         return None;
@@ -44,12 +54,14 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     // Remove inactive voters first, because the group may need an active leaving voter to reach a quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
-    if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_close(view, *replica)) {
-        let change = match leaver {
-            Some(out) => Change::Swap { into: ready, out },
-            None => Change::Promote(ready),
-        };
-        return Some(MembershipAction::Change(change));
+    // A full group promotes a learner when the controller has retired the voter that it replaces. A sole voter is never
+    // retired, so its successor joins it first.
+    let has_room = view.conf.voters.iter().filter(|voter| is_placed(voter)).count() < usize::from(factor.max(2));
+    let ready = view.conf.learners.iter().copied().find(|replica| is_close(view, *replica));
+    match (ready, leaver) {
+        (Some(into), Some(out)) => return Some(MembershipAction::Change(Change::Swap { into, out })),
+        (Some(ready), None) if has_room => return Some(MembershipAction::Change(Change::Promote(ready))),
+        _ => {}
     }
     let stays = |replica: &ReplicaId| is_placed(replica) && *replica != view.replica && is_close(view, *replica);
     let transferee = view.conf.voters.iter().copied().find(stays);
@@ -57,8 +69,9 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
         // A leader never removes itself. Its successor does that (Raft §4).
         return transferee.map(MembershipAction::HandOver);
     }
-    // Remove a voter only when all new replicas have become voters.
-    if let Some(out) = leaver.filter(|out| view.conf.learners.is_empty() && has_quorum_without(view, *out)) {
+    // A learner that answers will soon take the voter's place. A silent one may be waiting for that voter's node.
+    let awaits_swap = view.conf.learners.iter().any(|learner| is_active(view, *learner));
+    if let Some(out) = leaver.filter(|out| !awaits_swap && has_quorum_without(view, *out)) {
         return Some(MembershipAction::Change(Change::Remove(out)));
     }
     let better = wanted.filter(|wanted| *wanted != view.replica && view.conf.voters.contains(wanted));
@@ -88,7 +101,7 @@ mod tests {
     use super::*;
     use crate::consensus::{Conf, PeerState};
     use crate::meta::tests::founded;
-    use wire::ids::{Index, NodeId, Term};
+    use wire::ids::{Index, Term};
 
     fn view(leader: u64, voters: &[u64], learners: &[u64], is_caught_up: &[u64]) -> GroupView {
         let ids = |ids: &[u64]| ids.iter().copied().map(ReplicaId).collect::<Vec<_>>();
@@ -118,7 +131,13 @@ mod tests {
             held_bytes: 0,
             pressure: 0,
             peers: others.map(peer).collect(),
+            has_pending_change: false,
+            copy: None,
         }
+    }
+
+    fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -> Option<MembershipAction> {
+        super::next(view, placed, 3, wanted)
     }
 
     fn placed(is_placed: &[u64], leaving: &[u64]) -> Vec<Placement> {
@@ -157,6 +176,20 @@ mod tests {
         let swap = Change::Swap { into: r(4), out: r(3) };
         assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2, 4]), &rows, None), change(swap));
         assert_eq!(next(&view(1, &[1, 2, 4], &[], &[2, 4]), &rows, None), None);
+    }
+
+    #[test]
+    fn a_full_group_promotes_no_learner_until_a_voter_is_retired() {
+        assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2, 3, 4]), &placed(&[1, 2, 3, 4], &[]), None), None);
+        let sole = super::next(&view(1, &[1], &[2], &[2]), &placed(&[1, 2], &[]), 1, None);
+        assert_eq!(sole, change(Change::Promote(ReplicaId(2))));
+    }
+
+    #[test]
+    fn a_retired_voter_does_not_wait_for_a_silent_learner() {
+        let mut view = view(1, &[1, 2, 3], &[4], &[2, 3]);
+        view.peers[2].active = false;
+        assert_eq!(next(&view, &placed(&[1, 2, 4], &[3]), None), change(Change::Remove(ReplicaId(3))));
     }
 
     #[test]

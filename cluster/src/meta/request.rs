@@ -7,7 +7,7 @@ pub use super::report::{GroupReport, Incoming, PeerReport, Report};
 
 use super::differences::Differences;
 use super::{DesiredState, Meta, NodeRow, desired_state, released_text};
-use crate::meta::eviction::{Eviction, Survey};
+use crate::meta::eviction::{Eviction, HoldingDetails, Survey};
 use crate::trust::KeyId;
 use crate::trust::rotation::{Begin, Phase};
 use serde::{Deserialize, Serialize};
@@ -105,6 +105,8 @@ pub enum MetaResponse {
     },
     /// The ids of the secrets in the node's source, or `None` if it has no source. Format 7 introduced it.
     SecretSource(Option<Vec<KeyId>>),
+    /// Replaces `Survey`, and has the details of each of its holdings. Format 8 introduced it.
+    DetailedSurvey(Box<Survey>, Vec<HoldingDetails>),
 }
 
 impl MetaResponse {
@@ -113,10 +115,24 @@ impl MetaResponse {
         if format >= Format::V6 { MetaResponse::Removed } else { MetaResponse::Refused(desired_state::removed(node)) }
     }
 
+    /// Returns the response that carries a survey, in the form that the survey's meta allows.
+    pub fn survey(survey: Survey) -> MetaResponse {
+        // Gate: details of surveys.
+        if survey.meta.active < Format::V8 {
+            return MetaResponse::Survey(Box::new(survey));
+        }
+        let details = survey.holdings.iter().map(|holding| holding.details.clone()).collect();
+        MetaResponse::DetailedSurvey(Box::new(survey), details)
+    }
+
     /// Converts a response that `node` has received to the newest format.
     pub fn upgraded(self, node: NodeId) -> MetaResponse {
         match self {
             MetaResponse::Refused(why) if released_text::is_removal(&why, node) => MetaResponse::Removed,
+            MetaResponse::DetailedSurvey(mut survey, details) => {
+                survey.holdings.iter_mut().zip(details).for_each(|(holding, details)| holding.details = details);
+                MetaResponse::Survey(survey)
+            }
             other => other,
         }
     }

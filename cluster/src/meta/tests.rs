@@ -1,7 +1,7 @@
 //! Test fixtures that build node rows and metadata.
 
 use super::controller::{join, register};
-use super::planning::plan;
+use super::planning::{departing, plan};
 use super::{DataKey, Meta, NodeRow, Services};
 use crate::topology::Topology;
 use wire::Formats;
@@ -26,6 +26,19 @@ pub fn meta(nodes: u64) -> Meta {
         let node = join(&mut meta, Formats::KNOWN).unwrap();
         register(&mut meta, row(node.0, 1)).unwrap();
     }
-    plan(&mut meta).unwrap();
+    finish_moves(&mut meta);
     meta
+}
+
+/// Places the missing replicas, and drops those that depart.
+pub fn finish_moves(meta: &mut Meta) {
+    loop {
+        let before = meta.topology.clone();
+        plan(meta).unwrap();
+        let departing = departing(meta);
+        meta.topology.placed.retain(|placed| !departing.contains(&placed.replica));
+        if meta.topology == before {
+            return;
+        }
+    }
 }

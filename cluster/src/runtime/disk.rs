@@ -4,8 +4,8 @@
 //! while there is still space for deletes. A node whose disk is full also drops incoming entries, as long as its groups
 //! have a quorum without it. To Raft those are lost messages, and the node catches up when it has space again.
 
-use crate::meta::Meta;
-use crate::topology::{Placement, ReplicaStage};
+use crate::meta::{Meta, planning};
+use crate::topology::Placement;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -113,7 +113,8 @@ impl DiskPressure {
 
 /// Groups that have no quorum without the nodes in `full`.
 fn starved(meta: &Meta, full: &BTreeSet<NodeId>, up: impl Fn(NodeId) -> bool) -> BTreeSet<GroupId> {
-    let is_active = |placed: &Placement| placed.stage == ReplicaStage::Active;
+    let departing = planning::departing(meta);
+    let is_active = |placed: &Placement| !departing.contains(&placed.replica);
     let votes = |placed: &Placement| meta.voters.as_ref().is_none_or(|voters| voters.contains(placed.replica));
     let starves = |group: &GroupId| {
         let placed = meta.topology.of(*group);
@@ -176,9 +177,9 @@ mod tests {
     fn a_dead_learner_does_not_make_a_group_depend_on_a_full_node() {
         let (room, mut meta) = (DiskPressure::default(), meta(3));
         meta.voters = crate::meta::eviction::Voters::of_all(&meta);
-        let moved = meta.topology.placed.iter_mut().find(|placed| placed.group == GROUP && placed.node == NodeId(3));
-        moved.unwrap().stage = ReplicaStage::Leaving;
-        meta.topology.place(GROUP, NodeId(4));
+        meta.nodes.push(crate::meta::tests::row(4, 1));
+        meta.duties.insert(NodeId(3), crate::meta::DesiredState::Drain);
+        planning::plan(&mut meta).unwrap();
         room.learn(full(&[1]), &meta, |node| node != NodeId(4));
         assert!(!room.refuses(GROUP), "n2 and n3 are a quorum");
     }

@@ -84,7 +84,8 @@ impl RuntimeParts {
         let stores = open_stores(&engine, &recovered, origin)?;
         let mut seeds = Vec::new();
         for (group, (store, conf)) in &stores {
-            seeds.push(seed(*group, store, conf.clone(), &recovered)?);
+            let health = if settings.is_copy { LogHealth::Copied } else { LogHealth::Whole };
+            seeds.push(ReplicaSeed { health, ..seed(*group, store, conf.clone(), &recovered)? });
         }
         let stores: BTreeMap<_, _> = stores.into_iter().map(|(group, (store, _))| (group, store)).collect();
         let groups = match origin {

@@ -11,7 +11,6 @@ use node_command::output;
 use node_command::spinner::Spinner;
 use node_command::table::columns;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
-use std::collections::BTreeSet;
 use std::path::Path;
 use wire::ids::GroupId;
 
@@ -53,8 +52,6 @@ fn prospect(plan: &Plan) -> String {
     let (me, cluster, next) = (plan.me.node, plan.me.cluster, plan.meta.topology.next_node);
     let old: Vec<String> = plan.others.iter().map(|other| other.node.to_string()).collect();
     let old = old.join(", ");
-    let is_down = |other: &&Other| other.reachability != Reachability::Answers;
-    let down: BTreeSet<_> = plan.others.iter().filter(is_down).map(|other| other.node).collect();
     let mut said = vec![
         format!("{me} of cluster {cluster} would become {next}, the only node of a new cluster, with this data:\n"),
         columns(std::iter::once(head()).chain(groups.iter().map(|group| row(*group, plan))).collect()),
@@ -85,13 +82,7 @@ fn prospect(plan: &Plan) -> String {
     }
     // tidy: format because the data directory may never have been upgraded
     let has_forced_removal = plan.meta.active >= wire::Format::V4;
-    if cluster::meta::eviction::can_evict(&plan.meta, &down) {
-        said.push(format!(
-            "  Enough nodes remain for this cluster to continue. To keep what all of them hold, do not recover: start this node, and \
-             run commons remove {} --force. Recover only if that is refused as unsafe.",
-            cluster::meta::eviction::names(&down, " ")
-        ));
-    } else if plan.meta.nodes.len() > 3 && has_forced_removal {
+    if plan.meta.nodes.len() > 1 && has_forced_removal {
         said.push(
             "  If at least half of the nodes can run, do not recover: start them and follow the advice of commons \
              doctor, to keep what all of them hold. Recover only if commons doctor or commons remove tells you to."

@@ -10,6 +10,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
+/// Keeps what a client does not read in the node, where the budget counts it. Otherwise the system takes megabytes for
+/// each connection, and resets other connections when it runs out.
+#[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
+pub fn limit_unsent(stream: &tokio::net::TcpStream) {
+    // This fails if the peer has already disconnected, which the first read then reports.
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(stream).set_tcp_notsent_lowat(128 << 10);
+}
+
 /// The bytes that may wait for the clients of one node.
 pub struct SendBudget {
     bytes_max: usize,

@@ -7,13 +7,13 @@ use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
 use cluster::member::{Member, RegistrationBlocker};
-use cluster::meta::{Meta, Services, replication};
+use cluster::meta::{Meta, Services, planning, replication};
 use cluster::runtime::{DiskLevel, GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
 use cluster::transport::Network;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use storage::log::Counters;
@@ -99,6 +99,7 @@ impl Status for NodeStatus {
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
         // Gossip may list nodes that this node's metadata lacks, because they are joining or have just joined.
         let heard = seen.into_iter().filter(|seen| seen.health == Liveness::Alive).map(|seen| seen.member.listen);
+        let departing = planning::departing(&meta);
         json!({
             "cluster_id": self.cluster.to_string(),
             "version": VERSION,
@@ -108,7 +109,7 @@ impl Status for NodeStatus {
             "topology_version": meta.topology.version,
             "nodes": nodes,
             "heard": heard.collect::<Vec<_>>(),
-            "groups": meta.topology.all().map(|group| self.group(&meta, group, &leaders)).collect::<Vec<_>>(),
+            "groups": meta.topology.all().map(|group| self.group(&meta, group, &leaders, &departing)).collect::<Vec<_>>(),
             "replication": meta.topology.replication,
             "tolerates_failures": self.tolerates(&meta, &alive, &health),
             "oldest_message": health.oldest_message(),
@@ -262,11 +263,17 @@ impl NodeStatus {
         gossip.set_led_groups(led.map(|(group, _)| *group));
     }
 
-    fn group(&self, meta: &Meta, group: GroupId, leaders: &BTreeMap<GroupId, NodeId>) -> Value {
+    fn group(
+        &self,
+        meta: &Meta,
+        group: GroupId,
+        leaders: &BTreeMap<GroupId, NodeId>,
+        departing: &BTreeSet<ReplicaId>,
+    ) -> Value {
         let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
         let conf = state.as_ref().and_then(|state| cluster::runtime::members(state).ok()).map(|(_, conf)| conf);
         let ids = |replicas: &[ReplicaId]| replicas.iter().map(|replica| replica.0).collect::<Vec<_>>();
-        let placed = meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
+        let placed = meta.topology.of(group).filter(|placed| !departing.contains(&placed.replica));
         json!({
             "id": group.0,
             "leader": leaders.get(&group).map(|node| node.0),

@@ -80,6 +80,7 @@ pub enum Fault {
     Stop,
     Clock,
     Disk,
+    Copy,
 }
 
 /// A scheduled event.

@@ -3,11 +3,11 @@
 use super::events::{Event, Fault};
 use super::world::{MS, World};
 use cluster::consensus::Role;
-use cluster::meta::{DesiredState, Meta, controller};
+use cluster::meta::{DesiredState, Meta, controller, planning};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-const FAULTS: [Fault; 15] = [
+const FAULTS: [Fault; 16] = [
     Fault::Crash,
     Fault::Power,
     Fault::Pause,
@@ -23,6 +23,7 @@ const FAULTS: [Fault; 15] = [
     Fault::Stop,
     Fault::Clock,
     Fault::Disk,
+    Fault::Copy,
 ];
 
 impl World {
@@ -48,6 +49,7 @@ impl World {
             Fault::Stop => plan.stop_every_ms,
             Fault::Clock => plan.clock_every_ms,
             Fault::Disk => plan.disk_every_ms,
+            Fault::Copy => plan.copy_every_ms,
         };
         if every_ms > 0 {
             let delay = self.rng.between(every_ms * MS / 4, every_ms * MS * 7 / 4);
@@ -94,6 +96,7 @@ impl World {
             Fault::Stop => self.stop(machine),
             Fault::Clock => self.set_clock(machine),
             Fault::Disk => self.break_disk(machine, down)?,
+            Fault::Copy => self.copy_or_restore(machine, down),
         }
         Ok(())
     }
@@ -127,9 +130,9 @@ impl World {
         all.filter(|(_, view)| view.role == Role::Leader).max_by_key(|(_, view)| view.term)
     }
 
-    /// Returns whether no machine is recovering from the loss of its disk. One that has stopped for good never will.
+    /// Returns whether no machine is recovering from the loss of its disk, or from a copy. One that has stopped for good never will.
     pub(super) fn has_all_disks(&self) -> bool {
-        self.machines.iter().all(|host| host.floor.is_some() || host.removed)
+        self.machines.iter().all(|host| (host.floor.is_some() && !host.is_copy) || host.removed)
     }
 
     /// Returns whether every group keeps a quorum if this machine loses its disk. That requires all groups to be
@@ -151,7 +154,7 @@ impl World {
         let has_flushed_voters = |group: GroupId| {
             let Some((_, view)) = self.leader(group) else { return false };
             let keeps = |replica: ReplicaId| self.checkers.history.keeps_voters(group, replica, &view.conf.voters);
-            self.plan.disk_every_ms == 0
+            self.plan.disk_every_ms + self.plan.copy_every_ms == 0
                 || meta.topology.of(group).all(|placed| placed.node == node || keeps(placed.replica))
         };
         let safe = |group: GroupId| {
@@ -160,6 +163,7 @@ impl World {
                 || (meta.topology.of(group).count() >= 3 && has_flushed_voters(group))
         };
         no_node_is_leaving(meta)
+            && planning::departing(meta).is_empty()
             && self.has_all_disks()
             && meta.topology.all().all(|group| is_complete(group) && safe(group))
     }
@@ -189,12 +193,11 @@ pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
     move_to(meta, moved.replica, to)
 }
 
-/// Marks `replica` as leaving, and places a new replica of its group on `to`.
+/// Retires `replica` without waiting for a successor, and places a new replica of its group on `to`.
 pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), String> {
-    let placed = meta.topology.placed.iter_mut().find(|p| p.replica == replica && p.stage == ReplicaStage::Active);
-    let placed = placed.ok_or("the replica is leaving or already gone")?;
-    placed.stage = ReplicaStage::Leaving;
-    let group = placed.group;
+    let placed = meta.topology.placed.iter().find(|p| p.replica == replica && p.stage == ReplicaStage::Active);
+    let group = placed.ok_or("the replica is leaving or already gone")?.group;
+    meta.topology.retire(replica);
     meta.topology.place(group, to);
     Ok(())
 }

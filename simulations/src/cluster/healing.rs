@@ -8,7 +8,7 @@ use super::operator::DOWN_MS_MAX;
 use super::world::{MS, World};
 use cluster::group::Group;
 use cluster::meta::eviction::Voters;
-use cluster::meta::{DesiredState, Meta, controller};
+use cluster::meta::{DesiredState, Meta, controller, planning};
 use cluster::runtime::PROBATION_MAX;
 use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
@@ -160,7 +160,7 @@ impl World {
             return Some(format!("{node} is still recorded as absent"));
         }
         let mut after = newest.clone();
-        if controller::plan(&mut after).is_err() || after != *newest {
+        if controller::plan(&mut after).is_err() || after != *newest || !planning::departing(newest).is_empty() {
             return Some("the placement controller still has changes to make".into());
         }
         let current = newest.topology.placed.iter().map(|placed| placed.replica).collect();
@@ -173,6 +173,9 @@ impl World {
             let Some(life) = &machine.life else { return Some(format!("machine {number} is not running")) };
             if life.ready_loop.yields().any() {
                 return Some(format!("machine {number} may not lead: {:?}", life.ready_loop.yields().list()));
+            }
+            if machine.is_copy {
+                return Some(format!("machine {number} still counts as a copy"));
             }
             if !life.member.registered {
                 return Some(format!("machine {number} is not registered"));

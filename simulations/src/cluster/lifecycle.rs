@@ -55,7 +55,14 @@ impl World {
         host.lives += 1;
         // As in production, a node without stored cluster metadata bootstraps a new cluster.
         let bootstraps = host.meta.is_none();
-        let life = NodeProcess::open(plan, node, host.lives, bootstraps, (&host.disk, &host.engine), (now, wall));
+        let life = NodeProcess::open(
+            plan,
+            node,
+            host.lives,
+            bootstraps,
+            (&host.disk, &host.engine, host.is_copy),
+            (now, wall),
+        );
         let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ host.lives << 32, Mutant::of_shards(plan.mutant));
         let local_messages_max = crate::local_messages_max(plan.seed);
         let tasks = self.runner.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
@@ -112,6 +119,7 @@ impl World {
         let host = &mut self.machines[machine];
         host.disk = MemoryDisk::new(seed);
         host.disks += 1;
+        host.is_copy = false;
         host.engine = Arc::new(Memory::new());
         host.floor = host.floor.filter(|_| old_ids);
         self.counts.wipes += 1;

@@ -20,6 +20,9 @@ pub struct Machine {
     pub disks: u64,
     /// Whether the disk was restored from an old copy.
     pub put_back: bool,
+    /// Whether the disk is a copy whose replicas have not caught up yet.
+    pub(super) is_copy: bool,
+    pub(super) last_copy: Option<DiskCopy>,
     pub engine: Arc<Memory>,
     /// The cluster metadata that this node last stored on disk.
     pub meta: Option<Arc<Meta>>,
@@ -48,6 +51,15 @@ pub struct Machine {
     pub backlog: Vec<Event>,
 }
 
+/// A copy of a machine's data directory.
+pub(super) struct DiskCopy {
+    /// The number of the disk that was copied.
+    pub disks: u64,
+    pub disk: MemoryDisk,
+    pub engine: Memory,
+    pub meta: Option<Arc<Meta>>,
+}
+
 impl Machine {
     pub fn new(at: usize, seed: u64) -> Machine {
         Machine {
@@ -55,6 +67,8 @@ impl Machine {
             disk: MemoryDisk::new(seed ^ (at as u64) << 32),
             disks: 0,
             put_back: false,
+            is_copy: false,
+            last_copy: None,
             engine: Arc::new(Memory::new()),
             meta: None,
             floor: Some(ReplicaId(0)),

@@ -214,7 +214,7 @@ impl World {
         let group = view.group;
         let leaving_voter = self.leaving_voter(meta, view).filter(|_| self.plan.has(Mutant::LeadDrained));
         let life = self.process_mut(machine);
-        let next = reconciler::next(view, &placed, life.member.orders.get(&group).copied());
+        let next = reconciler::next(view, &placed, meta.topology.replication, life.member.orders.get(&group).copied());
         let request = match leaving_voter.map(MembershipAction::HandOver).or(next) {
             None => return,
             Some(MembershipAction::HandOver(to)) => {
@@ -294,7 +294,9 @@ impl World {
         match answer.upgraded(self.row(machine).node) {
             MetaResponse::Clock { received, answered } => self.handle_clock_response(machine, call, received, answered),
             MetaResponse::Registered(meta) => {
-                self.process_mut(machine).member.registered = true;
+                let member = &mut self.process_mut(machine).member;
+                member.registered = true;
+                member.first_new_replica.get_or_insert(meta.topology.next_replica);
                 self.adopt_meta(machine, &meta)?;
             }
             MetaResponse::Reported(directives) => {

@@ -179,7 +179,6 @@ impl World {
         let (now, replace_after) = (self.clock(), self.replace_after);
         let mut observed = self.process_mut(machine).member.controller.observe(&meta, now, replace_after);
         observed.absent.retain(|_, _| !self.has_mutant(RecoveryMutant::IgnoreAbsence));
-        observed.cancelled.retain(|_, _| !self.has_mutant(RecoveryMutant::KeepDeadMoves));
         let retires_early = self.plan.has(Mutant::RetireAtOnce);
         let ends_leases_early = self.has_mutant(RecoveryMutant::EndLeasesEarly);
         let round = move |meta: &mut Meta| {

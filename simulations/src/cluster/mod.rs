@@ -14,6 +14,7 @@ mod checkers;
 mod client_state;
 mod clients;
 mod clocks;
+mod copies;
 mod deaths;
 mod disks;
 mod events;

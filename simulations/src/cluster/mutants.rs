@@ -56,8 +56,8 @@ pub enum RecoveryMutant {
     IgnoreAbsence,
     /// A learner counts like a voter when a node renews its lease (P29).
     CountLearners,
-    /// A move to a node that is down and being removed is never cancelled (P30).
-    KeepDeadMoves,
+    /// A node does not notice that it starts on a copy of its disk (P44).
+    IgnoreCopy,
     /// The replication factor decides whether leases are used, so a raise ends them in one step (P43).
     LeasesFromFactor,
     /// After a raise, the next electorate uses no leases although groups still lack voters (P43).

@@ -3,7 +3,7 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
-/// The first seed whose plan may include disk corruption and I/O errors. Tests depend on the plans of lower seeds, so
+/// The first seed whose plan may include disk corruption, I/O errors and old copies. Tests depend on the plans of lower seeds, so
 /// those get such faults only in [`Plan::storm`].
 const BAD_DISKS_FROM: u64 = 1_000_000;
 
@@ -76,6 +76,8 @@ pub struct Plan {
     pub drift_ppm_max: u64,
     /// The interval between disk faults: a flipped bit, a misdirected read or a failed fsync.
     pub disk_every_ms: u64,
+    /// The interval at which a disk is copied, or a node starts from such a copy.
+    pub copy_every_ms: u64,
     pub mutant: Option<Mutant>,
 }
 
@@ -141,6 +143,7 @@ impl Plan {
             clock_ms_max: rng.between(0, 100),
             drift_ppm_max: rng.between(0, 300),
             disk_every_ms: every(&mut rng, calm || seed < BAD_DISKS_FROM, 500, 1000, 3000),
+            copy_every_ms: every(&mut rng, calm || seed < BAD_DISKS_FROM, 400, 500, 2000),
             mutant: None,
         }
     }
@@ -219,6 +222,7 @@ impl Plan {
             stop_every_ms: 0,
             clock_every_ms: 0,
             disk_every_ms: 0,
+            copy_every_ms: 0,
             ..Plan::of(seed)
         }
     }

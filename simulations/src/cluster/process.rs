@@ -88,7 +88,7 @@ impl NodeProcess {
         node: NodeId,
         number: u64,
         bootstraps: bool,
-        (disk, engine): (&MemoryDisk, &Arc<Memory>),
+        (disk, engine, is_copy): (&MemoryDisk, &Arc<Memory>, bool),
         (now, wall_ns): (Duration, i64),
     ) -> Result<NodeProcess, OpenFailure> {
         let options = log_options(plan, node);
@@ -96,6 +96,7 @@ impl NodeProcess {
         let settings = Settings {
             boot: node.0 << 32 | number,
             seed: plan.seed,
+            is_copy,
             window_bytes_max: plan.window_bytes_max,
             // For every third seed, all in-memory logs of the node together get only the size limit of a single
             // replica's log.
@@ -171,6 +172,8 @@ pub struct Membership {
     /// The replica that should lead each group, according to the placement controller's last directives.
     pub orders: BTreeMap<GroupId, ReplicaId>,
     pub registered: bool,
+    /// The next replica id when this incarnation was registered.
+    pub first_new_replica: Option<ReplicaId>,
     pub founding: bool,
     /// The node that another node last named as the meta leader.
     pub hint: Option<NodeId>,

@@ -2,6 +2,7 @@
 
 use super::mutants::Mutant;
 use super::world::World;
+use cluster::consensus::LogHealth;
 use cluster::meta::Meta;
 use cluster::meta::eviction::rebuild_on;
 use cluster::meta::reconciler::has_dropped;
@@ -43,6 +44,7 @@ impl World {
                 }
             }
         }
+        self.settle_copy(machine, meta);
         Ok(())
     }
 
@@ -50,7 +52,10 @@ impl World {
         let host = &self.machines[machine];
         let engine: Arc<dyn Engine> = host.engine.clone();
         match runtime::join(&engine, group, replica) {
-            Ok((seed, store)) => {
+            Ok((mut seed, store)) => {
+                if self.may_have_forgotten(machine, replica) {
+                    seed.health = LogHealth::Copied;
+                }
                 if !self.plan.has(Mutant::OldIds) {
                     self.checkers.ids.opened(replica, (machine, host.disks))?;
                 }

@@ -36,6 +36,7 @@ pub struct Counts {
     pub cuts: u64,
     pub wipes: u64,
     pub flipped_bits: u64,
+    pub restored_copies: u64,
     pub misdirected_reads: u64,
     /// Logs that did not open after a flipped bit or a misdirected read. Each is also counted in `wipes`.
     pub damaged_logs: u64,

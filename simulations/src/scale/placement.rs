@@ -1,7 +1,7 @@
 //! Measures how the production placement algorithm distributes replicas.
 
-use cluster::meta::{DataKey, Meta, NodeRow, Services, controller};
-use cluster::topology::{GROUPS_MAX, ReplicaStage, Topology};
+use cluster::meta::{DataKey, Meta, NodeRow, Services, controller, planning};
+use cluster::topology::{GROUPS_MAX, Topology};
 use std::collections::BTreeMap;
 use std::time::Instant;
 use wire::Formats;
@@ -37,7 +37,7 @@ pub fn measure(nodes: usize) -> Placement {
     let began = Instant::now();
     controller::plan(&mut meta).expect("the cluster has nodes");
     let plan_ms = began.elapsed().as_secs_f64() * 1000.0;
-    let moved = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving).count();
+    let moved = planning::departing(&meta).len();
     // Leaders are spread evenly over the nodes that hold replicas.
     let holders = held.values().filter(|held| **held > 0).count().max(1);
     let leaderless = groups.div_ceil(holders) as f64 / groups as f64;
@@ -54,9 +54,9 @@ fn settle(meta: &mut Meta) {
     for _ in 0..10 {
         let before = meta.topology.placed.len();
         controller::plan(meta).expect("the cluster has nodes");
-        let leaves = meta.topology.placed.iter().any(|placed| placed.stage == ReplicaStage::Leaving);
-        meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
-        if !leaves && before == meta.topology.placed.len() {
+        let departing = planning::departing(meta);
+        meta.topology.placed.retain(|placed| !departing.contains(&placed.replica));
+        if departing.is_empty() && before == meta.topology.placed.len() {
             return;
         }
     }

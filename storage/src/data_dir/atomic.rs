@@ -8,9 +8,15 @@ use std::path::{Path, PathBuf};
 /// Replaces `path` with a file that only its owner can read. The content is durable when this returns. After an error
 /// the old content is still there, unless only the final sync of the directory failed.
 pub fn write(path: &Path, content: &[u8]) -> io::Result<()> {
+    write_with(path, |_| Ok(content))
+}
+
+/// Like [`write()`], for content that depends on the new file.
+pub fn write_with<C: AsRef<[u8]>>(path: &Path, content: impl FnOnce(&File) -> io::Result<C>) -> io::Result<()> {
     let new = path.with_extension("new");
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-    file.write_all(content)?;
+    let content = content(&file)?;
+    file.write_all(content.as_ref())?;
     file.sync_all()?;
     fs::rename(&new, path)?;
     sync_dir(&parent(path))

@@ -3,6 +3,7 @@
 //! | entry | content |
 //! |---|---|
 //! | `identity` | the cluster, node, incarnation and format ([`Identity`]), written atomically |
+//! | `location` | what tells the directory from a copy of it ([`location`]) |
 //! | `lock` | a lock that is held while a process uses the directory |
 //! | `log/`, `state/` | the files of the two engines |
 //! | `ballast` | disk space reserved for deletes on a full disk; not read here |
@@ -18,6 +19,7 @@
 mod atomic;
 mod error;
 mod identity;
+pub mod location;
 mod recovery;
 #[cfg(test)]
 mod tests;
@@ -148,6 +150,7 @@ impl DataDir {
             }
             atomic::make_dir(&from).map_err(moving)?;
         }
+        location::forget(&self.dir)?;
         atomic::sync_dir(&self.dir).map_err(|error| DataDirError::unusable(&self.dir, "syncing it", error))?;
         Ok(aside)
     }
@@ -172,6 +175,7 @@ impl DataDir {
         let new = Identity { cluster, node, incarnation, complete: true, ..old };
         draft.commit(&self.dir, &new)?;
         let aside = recovery::finish(&self.dir, known)?;
+        location::forget(&self.dir)?;
         self.identity = Some(new);
         Ok(aside.expect("the draft was just committed"))
     }

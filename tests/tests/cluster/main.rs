@@ -8,6 +8,7 @@ mod backup_health;
 mod backups;
 mod browser;
 mod clocks;
+mod copies;
 mod cron;
 mod databases;
 mod effects;

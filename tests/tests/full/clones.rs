@@ -130,11 +130,17 @@ async fn noticed(node: &Node) -> Result<String> {
     .await
 }
 
-/// Stops the node, and returns the setup of a clone.
+/// Copies a data directory like a snapshot of its disk, which a node cannot tell from the original.
+fn snapshot(from: &Path, to: &Path) -> Result<()> {
+    place::copy(from, to)?;
+    Ok(std::fs::remove_file(to.join("location"))?)
+}
+
+/// Stops the node, and returns the setup of a clone that does not know itself to be one.
 fn clone_of(node: &mut Node) -> Result<Setup> {
     node.kill()?;
     let clone = setup()?;
-    place::copy(&node.data(), &clone.folder().join("data"))?;
+    snapshot(&node.data(), &clone.folder().join("data"))?;
     Ok(clone)
 }
 
@@ -246,7 +252,7 @@ async fn both_restore_exactly_if_all_three_nodes_are_cloned() -> Result<()> {
         for node in &mut cluster.nodes {
             let [other, moved] = ["other", "moved"].map(|name| node.setup.folder().join(name));
             if !other.exists() {
-                place::copy(&node.data(), &other)?;
+                snapshot(&node.data(), &other)?;
             }
             std::fs::rename(node.data(), &moved)?;
             std::fs::rename(&other, node.data())?;

@@ -3,6 +3,7 @@
 
 mod absent;
 mod archive;
+mod copies;
 mod harness;
 mod incoming;
 mod members;

@@ -13,7 +13,7 @@ pub use replacement::{Replacement, Shortage};
 
 use super::absence::Absence;
 use super::differences::{self, Difference};
-use super::planning::{active_placement, apply_plan};
+use super::planning::active_placement;
 use super::report::{GroupReport, Report};
 use super::request::{AgedReport, Directives, Overview};
 use super::{DesiredState, Meta, MigrationProgress, NodeRow, desired_state};
@@ -113,23 +113,14 @@ fn replace_former_self(meta: &mut Meta, new: &NodeRow) {
     }
 }
 
-/// Handles the loss of a node's data: all its replicas are marked as leaving, and replacements are placed.
+/// Handles the loss of a node's data: all its replicas are retired, and replacements are placed.
 pub fn lost(meta: &mut Meta, node: NodeId) -> Result<(), String> {
     if meta.removed.contains(&node) {
         return Err(desired_state::removed(node));
     }
-    for placed in meta.topology.placed.iter_mut().filter(|placed| placed.node == node) {
-        placed.stage = ReplicaStage::Leaving;
-    }
+    let held: Vec<ReplicaId> = meta.topology.placed.iter().filter(|it| it.node == node).map(|it| it.replica).collect();
+    held.into_iter().for_each(|replica| meta.topology.retire(replica));
     meta.absent.remove(&node);
-    apply_plan(meta, Some(node))
-}
-
-/// The controller's periodic step. It drops the replicas in `gone`, removes decommissioned nodes that hold nothing,
-/// and places missing replicas.
-fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
-    forget(meta, gone)?;
-    desired_state::retire(meta);
     plan(meta)
 }
 

@@ -1,7 +1,7 @@
 //! Replaces a replica whose snapshot does not fit on the disk beside its outdated rows.
 //!
-//! The replica is marked as leaving, as for `commons replicas replace`. Its rows are therefore deleted only after a quorum
-//! of the remaining voters has flushed its removal, and its successor is placed on that node only afterwards.
+//! The replica is retired, as for `commons replicas replace`. Its rows are therefore deleted only after a quorum
+//! of the remaining voters has flushed its removal, and that node creates its successor only afterwards.
 
 use super::PlacementController;
 use crate::meta::report::Report;
@@ -30,11 +30,13 @@ pub struct Replacement {
 }
 
 impl Replacement {
-    /// Marks the replica as leaving, and returns whether it did.
+    /// Retires the replica, and returns whether it did.
     pub fn apply(&self, meta: &mut Meta) -> bool {
         let is_current = meta.version() == self.version;
-        let placed = meta.topology.placed.iter_mut().find(|placed| is_current && **placed == self.placed);
-        placed.map(|placed| placed.stage = ReplicaStage::Leaving).is_some()
+        if is_current {
+            meta.topology.retire(self.placed.replica);
+        }
+        is_current
     }
 }
 

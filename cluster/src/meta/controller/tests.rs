@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::meta::tests::{meta, row};
-use crate::topology::Placement;
 
 #[test]
 fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
@@ -26,33 +25,6 @@ fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
     (1..=4).for_each(|n| hear(&mut controller, &[1, 2], 10_000 + 500 * n));
     assert!(controller.has_enough_reports(&meta, at(12_000)));
     assert_eq!(controller.overview(&meta, NodeId(1), at(12_000)).heard.len(), 2, "the report of node 3 is outdated");
-}
-
-#[test]
-fn a_replica_with_wrong_rows_does_not_stay_when_its_move_is_cancelled() {
-    let staying = |is_wrong: bool| {
-        let (mut meta, group) = (meta(3), GroupId(1));
-        let replicas: BTreeMap<u64, ReplicaId> = meta.topology.of(group).map(|it| (it.node.0, it.replica)).collect();
-        for placed in meta.topology.placed.iter_mut().filter(|it| it.group == group && it.node != NodeId(1)) {
-            placed.stage = ReplicaStage::Leaving;
-        }
-        meta.duties.insert(NodeId(1), DesiredState::Leave);
-        meta.absent.insert(NodeId(1), Absence::Down);
-        meta.differences.extend(is_wrong.then_some((replicas[&3], Difference::Minority)));
-        let mut controller = PlacementController::default();
-        for node in [2, 3] {
-            let leads = (node == 2).then(|| Conf::of_voters(replicas.values().copied()));
-            let (replica, term, last) = (replicas[&node], Term(3), Index(9));
-            let one = GroupReport { group, replica, term, last, applied: last, flushed: last, leads, peers: vec![] };
-            let (node, version) = (NodeId(node), meta.version());
-            let report = Report { node, version, yields: vec![], groups: vec![one], incoming: vec![] };
-            controller.record_report(report, &meta, Duration::ZERO);
-        }
-        let cancelled = controller.observe(&meta, Duration::ZERO, Duration::MAX).cancelled;
-        [2, 3].map(|node| cancelled.get(&replicas[&node]) == Some(&ReplicaStage::Active))
-    };
-    assert_eq!(staying(false), [true, true]);
-    assert_eq!(staying(true), [true, false]);
 }
 
 #[test]
@@ -134,26 +106,6 @@ fn a_node_that_lost_everything_gets_new_replicas_and_the_old_ones_leave() {
         meta.topology.placed.iter().filter(|p| p.node == NodeId(2) && p.stage == ReplicaStage::Active).count(),
         5
     );
-}
-
-#[test]
-fn a_node_gets_no_new_replica_of_a_group_while_its_old_one_is_still_leaving() {
-    let mut meta = meta(2);
-    let stage = |meta: &Meta, node: u64| -> Vec<ReplicaStage> {
-        let on = |placed: &&Placement| placed.group == GroupId(1) && placed.node == NodeId(node);
-        meta.topology.placed.iter().filter(on).map(|placed| placed.stage).collect()
-    };
-    meta.topology.replication = 1;
-    plan(&mut meta).unwrap();
-    let leaver = (1..=2).find(|node| stage(&meta, *node) == [ReplicaStage::Leaving]).unwrap();
-    let old = meta.topology.of(GroupId(1)).find(|p| p.stage == ReplicaStage::Leaving).unwrap().replica;
-    meta.topology.replication = 2;
-    plan(&mut meta).unwrap();
-    assert_eq!(stage(&meta, leaver), [ReplicaStage::Leaving], "a new replica must wait until the old one is dropped");
-    assert_eq!(stage(&meta, 3 - leaver), [ReplicaStage::Active]);
-    forget(&mut meta, &BTreeSet::from([old])).unwrap();
-    plan(&mut meta).unwrap();
-    assert_eq!(stage(&meta, leaver), [ReplicaStage::Active]);
 }
 
 #[test]

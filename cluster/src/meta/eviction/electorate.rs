@@ -199,11 +199,6 @@ impl Electorates {
     pub(super) fn may_prevail(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.0.iter().any(|electorate| electorate.prevails(is_in))
     }
-
-    /// Whether the nodes of a set hold a majority of any group.
-    pub(super) fn holds_any(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
-        self.0.iter().flat_map(|electorate| electorate.layout.groups.values()).any(|nodes| is_majority(nodes, is_in))
-    }
 }
 
 struct Electorate {

@@ -20,14 +20,13 @@ mod tests;
 pub(crate) use electorate::Electorates;
 pub use electorate::{NextVoters, Voters, record_voters};
 pub use lease::{LEASE, NodeLease, SILENCE};
-pub use plan::{Holding, Survey, plan};
+pub use plan::{Holding, HoldingDetails, Survey, plan, remedy};
 
 use super::planning;
 use crate::meta::{Meta, desired_state};
 use crate::topology::Placement;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::Format;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 
 /// How many meta versions, replica ids and terms an eviction skips, because the evicted nodes may have used some that
@@ -124,21 +123,6 @@ impl Eviction {
 pub fn rebuild_on(meta: &Meta, group: GroupId, node: NodeId, floor: ReplicaId) -> Option<Rebuild> {
     let rebuild = *meta.rebuilds.get(&group)?;
     (meta.topology.node_of(group, rebuild.into) == Some(node) && rebuild.into >= floor).then_some(rebuild)
-}
-
-/// Whether the placement alone suggests that the nodes in `down` can be evicted. [`plan()`] makes the decision.
-pub fn can_evict(meta: &Meta, down: &BTreeSet<NodeId>) -> bool {
-    let (electorates, is_down) = (Electorates::of(meta, &BTreeSet::new()), |node: NodeId| down.contains(&node));
-    meta.active >= Format::V4 && (!electorates.may_prevail(is_down) || !electorates.holds_any(is_down))
-}
-
-/// Returns advice for an operator on how to continue without the nodes in `down`, whose loss has cost a group its
-/// quorum.
-pub fn remedy(meta: &Meta, down: &BTreeSet<NodeId>) -> String {
-    match can_evict(meta, down) {
-        true => format!("commons remove {} --force", names(down, " ")),
-        false => "stop the other nodes, and run commons recover --lost-quorum on one of them".into(),
-    }
 }
 
 /// Joins the names of nodes.

@@ -1,15 +1,17 @@
 //! Decides from the survivors' replicas which groups have lost their quorum, and which replica each continues from.
 
-use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_on, remedy};
-use crate::consensus::{Conf, GroupView, Role};
+use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_on};
+use crate::consensus::{Conf, CopyView, GroupView, Role};
 use crate::meta::report::Report;
 use crate::meta::{DesiredState, Meta};
-use crate::topology::{Placement, ReplicaStage};
+use crate::topology::ReplicaStage;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
+
+const RECOVER: &str = "stop the other nodes, and run commons recover --lost-quorum on one of them";
 
 /// A node's own description of the replicas that it holds. Any node can provide one, with or without a quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,13 +37,27 @@ pub struct Holding {
     pub last: (Term, Index),
     pub conf: Conf,
     pub leads: bool,
+    /// It is sent beside the survey, see [`crate::meta::request::MetaResponse::DetailedSurvey`].
+    #[serde(skip)]
+    pub details: HoldingDetails,
+}
+
+/// The part of a [`Holding`] that format 8 introduced.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HoldingDetails {
+    /// Whether the replica's log has a change of the members that it has not applied.
+    pub has_pending_change: bool,
+    /// Set if the replica comes from a copy of a data directory (P44).
+    pub copy: Option<CopyView>,
 }
 
 impl Holding {
     /// Returns `None` for a damaged replica.
     pub fn of(view: &GroupView) -> Option<Holding> {
         let (last, leads) = ((view.last_term, view.last), view.role == Role::Leader);
-        let holding = Holding { group: view.group, replica: view.replica, last, conf: view.conf.clone(), leads };
+        let details = HoldingDetails { has_pending_change: view.has_pending_change, copy: view.copy.clone() };
+        let holding =
+            Holding { group: view.group, replica: view.replica, last, conf: view.conf.clone(), leads, details };
         (view.role != Role::Damaged).then_some(holding)
     }
 }
@@ -76,18 +92,42 @@ pub fn plan(meta: &Meta, named: &BTreeSet<NodeId>, surveys: &[Survey]) -> Result
     if rebuilt.is_empty() && lost.is_disjoint(&evicted) && electorates.prevails(|node| !lost.contains(&node)) {
         return Ok(None);
     }
-    let is_safe = !electorates.may_prevail(|node| lost.contains(&node))
-        || !groups.iter().any(|remains| remains.may_have_quorum_on(meta, &lost));
-    if !is_safe {
-        return Err(format!(
-            "{} cannot be removed safely, because the unreachable nodes could continue alone. Start the nodes that are \
-             down. If they are lost for good, stop the other nodes, and run commons recover --lost-quorum on one of \
-             them",
-            names(&lost, ", ")
-        ));
+    // Nodes that cannot renew their leases have stopped. Any others must be shown to hold no quorum.
+    if electorates.may_prevail(|node| lost.contains(&node)) {
+        let obstacle = if groups.iter().any(|remains| remains.has_quorum_on(meta, &lost)) {
+            Some("the unreachable nodes could continue alone")
+        } else if !groups.iter().all(|remains| remains.is_settled(meta)) {
+            Some("replicas were being moved, and the unreachable nodes may have finished that and continued alone")
+        } else {
+            None
+        };
+        if let Some(obstacle) = obstacle {
+            return Err(format!(
+                "{} cannot be removed safely, because {obstacle}. Start the nodes that are down. If they are lost for \
+                 good, {RECOVER}",
+                names(&lost, ", ")
+            ));
+        }
     }
     check_named(meta, named, &lost, &evicted)?;
     Ok(Some(Eviction { lost, rebuilt, earlier: meta.rebuilds.clone() }))
+}
+
+/// Returns the advice on how to continue without the nodes that have not answered, or `None` if no group needs them. It
+/// comes from a dry run, so the command that it names is accepted.
+pub fn remedy(meta: &Meta, surveys: &[Survey]) -> Option<String> {
+    let is_silent = |node: &NodeId| surveys.iter().all(|survey| survey.report.node != *node);
+    let silent: BTreeSet<NodeId> = meta.nodes.iter().map(|row| row.node).filter(is_silent).collect();
+    let Ok(planned) = plan(meta, &silent, surveys) else { return Some(RECOVER.into()) };
+    let eviction = planned?;
+    let command = format!("commons remove {} --force", names(&eviction.lost, " "));
+    let emptied: Vec<String> = eviction.emptied().map(|group| group.0.to_string()).collect();
+    Some(match emptied.is_empty() {
+        true => command,
+        false => {
+            format!("restore a backup, or give up all rows of groups {}: {command} --allow-empty", emptied.join(", "))
+        }
+    })
 }
 
 /// Checks that the operator has named exactly the nodes that are down.
@@ -110,8 +150,8 @@ fn check_named(
         true => Ok(()),
         false => Err(format!(
             "the cluster has lost a quorum, and more nodes are down than were named: {unnamed}. Nothing was changed. \
-             Start the nodes that can be started, which loses no data. If all of them are lost for good: {}",
-            remedy(meta, lost)
+             Start the nodes that can be started, which loses no data. If all of them are lost for good: commons remove {} --force",
+            names(lost, " ")
         )),
     }
 }
@@ -142,7 +182,12 @@ impl<'a> Remains<'a> {
         let can_lead = |candidate: &Holding| {
             // The surveys are not simultaneous, so the followers of a working leader can appear to be ahead of it.
             let follows = |held: &Holding| candidate.leads || held.last <= candidate.last;
-            let supports = |voter| self.replicas.iter().any(|(_, held)| held.replica == voter && follows(held));
+            let may_vote = |copy: &CopyView| {
+                copy.waits_for.iter().all(|member| self.replicas.iter().any(|(_, held)| held.replica == *member))
+                    && (candidate.leads || copy.needs <= candidate.last)
+            };
+            let is_supporter = |held: &Holding| follows(held) && held.details.copy.as_ref().is_none_or(may_vote);
+            let supports = |voter| self.replicas.iter().any(|(_, held)| held.replica == voter && is_supporter(held));
             candidate.conf.votes(candidate.replica) && is_quorum(&candidate.conf, supports)
         };
         self.is_rebuilding || self.replicas.iter().any(|(_, held)| can_lead(held))
@@ -160,18 +205,19 @@ impl<'a> Remains<'a> {
         }
     }
 
-    /// Whether `nodes` might form a quorum. The group's members may have changed without any survivor learning of it, so
-    /// this assumes the worst: all replicas on `nodes` vote, and elsewhere only the known voters that are not leaving.
-    fn may_have_quorum_on(&self, meta: &Meta, nodes: &BTreeSet<NodeId>) -> bool {
-        let (there, elsewhere): (Vec<&Placement>, Vec<&Placement>) =
-            meta.topology.of(self.group).partition(|placed| nodes.contains(&placed.node));
-        let certain_voters = |conf: &Conf| {
-            // During a swap, a replica on `nodes` may still act on the outgoing voters.
-            let was_voter = |replica| conf.voters_outgoing.is_empty() || conf.voters_outgoing.contains(&replica);
-            let staying = elsewhere.iter().filter(|placed| placed.stage == ReplicaStage::Active);
-            staying.filter(|placed| conf.voters.contains(&placed.replica) && was_voter(placed.replica)).count()
-        };
-        there.len() > self.with_rows().map(|(_, held)| certain_voters(&held.conf)).min().unwrap_or(0)
+    /// Whether most of the group's replicas are on `nodes`.
+    fn has_quorum_on(&self, meta: &Meta, nodes: &BTreeSet<NodeId>) -> bool {
+        let holders: Vec<NodeId> = meta.topology.of(self.group).map(|placed| placed.node).collect();
+        is_majority(&holders, |node| nodes.contains(&node))
+    }
+
+    /// Whether the group has no unfinished move: its voters are the replicas that meta lists, and no survivor has
+    /// accepted a change of them. A minority cannot change them afterwards, however old the survivors' meta is.
+    fn is_settled(&self, meta: &Meta) -> bool {
+        let placed = Conf::of_voters(meta.topology.of(self.group).map(|placed| placed.replica));
+        meta.topology.of(self.group).all(|placed| placed.stage == ReplicaStage::Active)
+            && self.with_rows().next().is_some()
+            && self.replicas.iter().all(|(_, held)| held.conf == placed && !held.details.has_pending_change)
     }
 }
 

@@ -8,6 +8,7 @@ use crate::meta::tests::meta;
 use crate::meta::{controller, replication};
 use crate::topology::ReplicaStage;
 use std::time::Duration;
+use wire::Format;
 
 fn nodes(ids: &[u64]) -> BTreeSet<NodeId> {
     ids.iter().copied().map(NodeId).collect()
@@ -36,6 +37,7 @@ fn surveys(meta: &Meta, of: &[u64]) -> Vec<Survey> {
         last: (Term(2), Index(9)),
         conf: Conf::of_voters(meta.topology.of(placed.group).map(|placed| placed.replica)),
         leads: false,
+        details: HoldingDetails::default(),
     };
     let survey = |node: NodeId| Survey {
         report: Report { node, version: 0, yields: vec![], groups: vec![], incoming: vec![] },
@@ -274,6 +276,35 @@ fn nodes_without_leases_are_not_evicted_if_the_removal_of_a_voter_may_have_given
 }
 
 #[test]
+fn nodes_without_leases_are_not_evicted_if_a_survivor_has_accepted_a_change_that_its_meta_lacks() {
+    let meta = cluster(2, &[&[1, 2]]);
+    let mut survivor = surveys(&meta, &[1]);
+    assert_eq!(remedy(&meta, &survivor).unwrap(), "commons remove n2 --force");
+    survivor[0].holdings[0].details.has_pending_change = true;
+    assert!(plan(&meta, &nodes(&[2]), &survivor).unwrap_err().contains("replicas were being moved"));
+    assert!(remedy(&meta, &survivor).unwrap().contains("recover --lost-quorum"));
+}
+
+#[test]
+fn the_advice_names_every_flag_that_the_removal_needs() {
+    assert_eq!(remedy(&five(), &surveys(&five(), &[1, 2, 3])).unwrap(), "commons remove n4 n5 --force");
+    assert_eq!(remedy(&five(), &surveys(&five(), &[1, 2, 3, 4])), None, "every group has a quorum");
+    let single = cluster(5, &[&[4], &[5], &[1], &[2], &[3]]);
+    assert!(remedy(&single, &surveys(&single, &[1, 2, 3])).unwrap().ends_with("n4 n5 --force --allow-empty"));
+}
+
+#[test]
+fn a_copy_that_waits_for_a_lost_node_does_not_count_towards_a_quorum() {
+    let meta = cluster(3, &[&[1, 2, 3]]);
+    let mut survivors = surveys(&meta, &[1, 2]);
+    assert_eq!(plan(&meta, &nodes(&[3]), &survivors), Ok(None));
+    let (waits_for, needs) = (vec![meta.topology.placed[2].replica], Default::default());
+    let copy = crate::consensus::CopyView { waits_for, needs, is_saved: false, has_met_original: true };
+    survivors[1].holdings[0].details.copy = Some(copy);
+    assert_eq!(plan(&meta, &nodes(&[3]), &survivors).unwrap().unwrap().rebuilt.len(), 1);
+}
+
+#[test]
 fn nodes_without_leases_are_not_evicted_if_the_survivor_has_missed_a_finished_move() {
     let mut meta = cluster(4, &[&[1, 2, 3]]);
     let mut survivors = surveys(&meta, &[1, 3]);
@@ -313,13 +344,14 @@ fn after_a_raise_leases_end_in_two_steps_once_every_group_has_all_its_voters() {
     let mut round = |voters: [&[u64]; 3], running: &[u64]| {
         record(&mut meta, &voters, running);
         assert_eq!(received(&meta), meta);
-        (prevails(&meta, &[4, 5]), can_evict(&meta, &nodes(&[4, 5])), meta.rows().unwrap().contains_key(&b"leases"[..]))
+        let has_stopped = !Electorates::of(&meta, &BTreeSet::new()).may_prevail(|node| node.0 >= 4);
+        (prevails(&meta, &[4, 5]), has_stopped, meta.rows().unwrap().contains_key(&b"leases"[..]))
     };
     for voters in [old, old, [all, old[1], all], [all, old[1], all]] {
         assert_eq!(round(voters, all), (false, true, true), "n4 and n5 are the quorum of a group");
     }
     assert_eq!(round([all; 3], all), (false, false, true), "a lease needs both, and an eviction is safe under both");
-    assert_eq!(round([all; 3], all), (true, true, false));
+    assert_eq!(round([all; 3], all), (true, false, false));
 }
 
 #[test]

@@ -2,20 +2,28 @@
 
 use super::api::{DoctorResponse, Finding};
 use super::groups::leader;
-use super::moves::moves;
+use super::moves::obstacles;
 use super::nodes::{heard, is_dead, is_unreachable};
 use crate::health::{Health, LINK_REMEDY, NetworkHealth, Problem};
 use actors::system::parked::ParkedResponse;
 use cluster::exclusions::Exclusion;
+use cluster::meta::eviction::{self, Survey};
 use cluster::meta::request::Overview;
-use cluster::meta::{DesiredState, NodeRow, eviction};
+use cluster::meta::{DesiredState, NodeRow};
 use cluster::trust::rotation::Phase;
 use std::collections::BTreeSet;
+use storage::data_dir::location;
 use wire::ids::{GroupId, NodeId};
 
-/// Returns all findings, the most severe first. `services` are those of this binary, and `parked` is the first page of
-/// dead letters.
-pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Option<&ParkedResponse>) -> DoctorResponse {
+/// Returns all findings, the most severe first. `surveys` are from the nodes that answer, `services` are those of this
+/// binary, and `parked` is the first page of dead letters.
+pub fn doctor(
+    seen: &Overview,
+    surveys: &[Survey],
+    health: &Health,
+    services: &[&str],
+    parked: Option<&ParkedResponse>,
+) -> DoctorResponse {
     let (nodes, network) = (seen.meta.nodes.iter().map(|row| row.node), &health.network);
     let unreachable: Vec<NodeId> = nodes.filter(|node| is_unreachable(seen, network, *node)).collect();
     let error = |(what, mend): Problem| finding(ERROR, what, mend);
@@ -24,7 +32,8 @@ pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Optio
         let what = format!("{node} is running, but unreachable");
         finding(ERROR, what, format!("unless it is just starting or stopping, {LINK_REMEDY}"))
     }));
-    findings.extend([without_leader(seen, &unreachable), dead(seen, network), excluded(seen)].concat());
+    findings.extend(surveys.iter().filter_map(waiting_copy));
+    findings.extend([without_leader(seen, surveys, &unreachable), dead(seen, network), excluded(seen)].concat());
     findings.extend(health.symptoms().into_iter().map(error));
     findings.extend([no_spare_voter(seen, health), stuck(seen, network)].concat());
     findings.extend([upgrade(seen), rotating(seen), idle(seen), unserved(seen, services)].concat());
@@ -46,22 +55,43 @@ fn list(of: impl IntoIterator<Item = impl ToString>) -> String {
     of.into_iter().map(|one| one.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-fn without_leader(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
+/// Reports a node that has started on a copy of its data directory, and cannot tell yet whether the copy is old (P44).
+fn waiting_copy(survey: &Survey) -> Option<Finding> {
+    let mut silent: BTreeSet<NodeId> = BTreeSet::new();
+    for held in &survey.holdings {
+        let members = held.details.copy.iter().flat_map(|copy| &copy.waits_for);
+        silent.extend(members.filter_map(|member| survey.meta.topology.node_of(held.group, *member)));
+    }
+    let (node, silent) = (survey.report.node, list(silent));
+    let what =
+        format!("{node} runs on a copy of its data directory, and does not vote until it has heard from {silent}");
+    let remedy = format!(
+        "start {silent}. If {node} was only moved, and its old directory has not run since, you may instead stop it, \
+         delete the file `{}` in its data directory, and start it again",
+        location::FILE
+    );
+    (!silent.is_empty()).then(|| finding(ERROR, what, remedy))
+}
+
+fn without_leader(seen: &Overview, surveys: &[Survey], unreachable: &[NodeId]) -> Vec<Finding> {
     let without: Vec<GroupId> = seen.meta.topology.all().filter(|group| leader(seen, *group).is_none()).collect();
     if without.is_empty() {
         return vec![];
     }
     let down: BTreeSet<NodeId> = seen.meta.nodes.iter().map(|row| row.node).filter(|n| is_dead(seen, *n)).collect();
-    let remedy = match down.is_empty() {
-        true => "wait for the election, or for the data to be copied after a forced removal; if this persists, check \
-                 the network between the nodes"
-            .into(),
-        false if !unreachable.is_empty() => format!("first restore the connections to {}", list(unreachable)),
-        false => format!(
-            "start {} or repair the network, which loses no data. If that is impossible (the last writes may be lost): {}",
+    let newest = surveys.iter().map(|survey| &survey.meta).max_by_key(|meta| meta.version());
+    let remedy = match newest.and_then(|meta| eviction::remedy(meta, surveys)) {
+        _ if !down.is_empty() && !unreachable.is_empty() => {
+            format!("first restore the connections to {}", list(unreachable))
+        }
+        Some(last_resort) if !down.is_empty() => format!(
+            "start {} or repair the network, which loses no data. If that is impossible (the last writes may be lost): \
+             {last_resort}",
             list(&down),
-            eviction::remedy(&seen.meta, &down)
         ),
+        _ => "wait for the election, or for the data to be copied after a forced removal; if this persists, check the \
+              network between the nodes"
+            .into(),
     };
     vec![finding(ERROR, format!("groups without a leader: {}", list(without.iter().map(|group| group.0))), remedy)]
 }
@@ -160,13 +190,7 @@ fn excluded(seen: &Overview) -> Vec<Finding> {
 }
 
 fn stuck(seen: &Overview, network: &NetworkHealth) -> Vec<Finding> {
-    let waits: BTreeSet<String> = moves(seen, network)
-        .moves
-        .into_iter()
-        .map(|shown| shown.waits_for)
-        .filter(|waits| waits.contains("down") || waits.contains("unreachable"))
-        .collect();
-    let found = waits
+    let found = obstacles(seen, network)
         .into_iter()
         .map(|waits| finding(WARNING, format!("replica moves wait for {waits}"), "`commons moves` shows the details"));
     found.collect()

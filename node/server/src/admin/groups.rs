@@ -3,22 +3,26 @@
 use super::api::{GroupInfo, GroupsResponse, ReplicaInfo};
 use super::nodes::is_dead;
 use crate::health::NetworkHealth;
+use cluster::meta::planning;
 use cluster::meta::request::{GroupReport, Overview};
-use cluster::topology::{Placement, ReplicaStage};
-use wire::ids::{GroupId, NodeId};
+use cluster::topology::Placement;
+use std::collections::BTreeSet;
+use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// Lists all groups.
 pub fn groups(seen: &Overview, network: &NetworkHealth) -> GroupsResponse {
-    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, network, group)).collect() }
+    let departing = planning::departing(&seen.meta);
+    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, network, &departing, group)).collect() }
 }
 
-fn shown(seen: &Overview, network: &NetworkHealth, group: GroupId) -> GroupInfo {
+fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaId>, group: GroupId) -> GroupInfo {
     let leader = leader(seen, group);
     let replicas = seen.meta.topology.of(group).map(|placed| ReplicaInfo {
         replica: placed.replica.0,
         node: placed.node.0,
         role: match leader {
             None if is_dead(seen, placed.node) && !network.running.contains(&placed.node) => "down".into(),
+            _ if departing.contains(&placed.replica) => "leaving".into(),
             _ => role(leader.map(|(_, report)| report), placed).into(),
         },
         lag: leader.and_then(|(_, report)| lag(report, placed)).map_or(-1, |lag| lag as i64),
@@ -40,13 +44,11 @@ pub fn leader(seen: &Overview, group: GroupId) -> Option<(NodeId, &GroupReport)>
 }
 
 fn role(leader: Option<&GroupReport>, placed: &Placement) -> &'static str {
-    let conf = leader.and_then(|report| report.leads.as_ref());
-    match (placed.stage, conf) {
-        (ReplicaStage::Leaving, _) => "leaving",
-        (ReplicaStage::Active, None) => "placed",
-        (ReplicaStage::Active, Some(conf)) if conf.voters.contains(&placed.replica) => "voter",
-        (ReplicaStage::Active, Some(conf)) if conf.contains(placed.replica) => "learner",
-        (ReplicaStage::Active, Some(_)) => "coming",
+    match leader.and_then(|report| report.leads.as_ref()) {
+        None => "placed",
+        Some(conf) if conf.voters.contains(&placed.replica) => "voter",
+        Some(conf) if conf.contains(placed.replica) => "learner",
+        Some(_) => "coming",
     }
 }
 

@@ -51,13 +51,15 @@ pub(crate) async fn examine(
     services: &[&'static str],
     call: &Call,
 ) -> Result<DoctorResponse, Error> {
-    let (seen, parked, losses, stale_sources) = futures::join!(
+    let (seen, surveys, parked, losses, stale_sources) = futures::join!(
         look_or_survey(&status.member, call),
+        status.member.surveys(),
         parked(router, call),
         losses::findings(router, call),
         status.member.stale_secret_sources(),
     );
-    let mut response = doctor::doctor(&seen?, &status.health(), services, parked.as_ref());
+    let surveys = surveys.map(|(_, surveys)| surveys).unwrap_or_default();
+    let mut response = doctor::doctor(&seen?, &surveys, &status.health(), services, parked.as_ref());
     response.findings.extend(losses);
     response.findings.extend(clock::finding(router));
     response.findings.extend(stale_sources.into_iter().map(doctor::stale_secret_source));

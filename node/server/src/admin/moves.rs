@@ -4,24 +4,44 @@ use super::api::{MoveInfo, MovesResponse};
 use super::groups::{lag, leader};
 use super::nodes::{heard, is_dead, is_unreachable};
 use crate::health::NetworkHealth;
+use cluster::meta::planning::departing;
 use cluster::meta::request::{GroupReport, Overview};
-use cluster::topology::{Placement, ReplicaStage};
-use wire::ids::{GroupId, NodeId};
+use cluster::meta::retirement::{Obstacle, obstacle};
+use cluster::topology::Placement;
+use std::collections::BTreeSet;
+use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// A replica that lags by at most this many entries counts as caught up.
 const NEAR: u64 = 64;
 
 /// Lists every replica that is being added or removed.
 pub fn moves(seen: &Overview, network: &NetworkHealth) -> MovesResponse {
-    MovesResponse {
-        moves: seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, network, placed)).collect(),
-    }
+    let departing = departing(&seen.meta);
+    let moves = seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, network, &departing, placed));
+    MovesResponse { moves: moves.collect() }
 }
 
-fn shown(seen: &Overview, network: &NetworkHealth, placed: &Placement) -> Option<MoveInfo> {
+/// Describes what keeps moves from finishing without an operator.
+pub fn obstacles(seen: &Overview, network: &NetworkHealth) -> BTreeSet<String> {
+    let departing = departing(&seen.meta);
+    let leaders = moves(seen, network).moves.into_iter().filter_map(|shown| leader(seen, GroupId(shown.group)));
+    leaders.filter_map(|(_, leader)| describe_obstacle(seen, network, &departing, leader)).collect()
+}
+
+fn shown(
+    seen: &Overview,
+    network: &NetworkHealth,
+    departing: &BTreeSet<ReplicaId>,
+    placed: &Placement,
+) -> Option<MoveInfo> {
     let leader = leader(seen, placed.group).map(|(_, report)| report);
-    let (step, percent) = step(seen, leader, placed)?;
-    let waits_for = waits_for(seen, network, leader, placed);
+    let (step, percent) = step(seen, leader, placed, departing.contains(&placed.replica))?;
+    let waits_for = match leader {
+        Some(leader) => describe_obstacle(seen, network, departing, leader)
+            .or_else(|| waits_for(seen, departing, leader, placed))
+            .unwrap_or_default(),
+        None => "a leader of its group: see commons doctor".into(),
+    };
     Some(MoveInfo {
         group: placed.group.0,
         replica: placed.replica.0,
@@ -33,19 +53,24 @@ fn shown(seen: &Overview, network: &NetworkHealth, placed: &Placement) -> Option
 }
 
 /// Returns the current step of a replica's move and its progress in percent, or `None` if the move is complete.
-fn step(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> Option<(&'static str, i64)> {
+fn step(
+    seen: &Overview,
+    leader: Option<&GroupReport>,
+    placed: &Placement,
+    departs: bool,
+) -> Option<(&'static str, i64)> {
     let Some((leader, conf)) = leader.and_then(|leader| Some((leader, leader.leads.as_ref()?))) else {
         // Only a leader knows whether a new replica has finished joining.
-        return (placed.stage == ReplicaStage::Leaving).then_some(("leaving", -1));
+        return departs.then_some(("leaving", -1));
     };
     let (votes, known) = (conf.voters.contains(&placed.replica), conf.contains(placed.replica));
-    match placed.stage {
-        ReplicaStage::Leaving if known => Some(("leaving", -1)),
+    match departs {
+        true if known => Some(("leaving", -1)),
         // The replica has left the membership, and is deleted once a quorum has that change on disk.
-        ReplicaStage::Leaving => Some(("going", -1)),
-        ReplicaStage::Active if votes => None,
-        ReplicaStage::Active if !known => Some(("placed", -1)),
-        ReplicaStage::Active => {
+        true => Some(("going", -1)),
+        false if votes => None,
+        false if !known => Some(("placed", -1)),
+        false => {
             let incoming = heard(seen, placed.node).into_iter().flat_map(|heard| &heard.report.incoming);
             let incoming = incoming.filter(|coming| coming.replica == placed.replica).max_by_key(|coming| coming.bytes);
             let peer = leader.peers.iter().find(|peer| peer.replica == placed.replica);
@@ -69,40 +94,38 @@ fn percent(part: u64, whole: u64) -> i64 {
     }
 }
 
-fn waits_for(seen: &Overview, network: &NetworkHealth, leader: Option<&GroupReport>, placed: &Placement) -> String {
-    let Some(leader) = leader else { return "a leader of its group: see commons doctor".into() };
-    if placed.stage == ReplicaStage::Active
-        && let Some(absence) = absence(seen, network, placed.node)
-    {
-        return absence;
-    }
-    let full =
-        heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::exclusions::Exclusion::Full));
-    if placed.stage == ReplicaStage::Active && full {
-        return format!("free space on the disk of {}", placed.node);
-    }
-    if placed.stage == ReplicaStage::Leaving {
-        return waits_to_leave(seen, network, leader, placed);
-    }
-    String::new()
+fn describe_obstacle(
+    seen: &Overview,
+    network: &NetworkHealth,
+    departing: &BTreeSet<ReplicaId>,
+    leader: &GroupReport,
+) -> Option<String> {
+    Some(match obstacle(&seen.meta, departing, leader, |node| absence(seen, network, node).is_some())? {
+        Obstacle::Down(nodes) => {
+            nodes.into_iter().filter_map(|node| absence(seen, network, node)).collect::<Vec<_>>().join("; ")
+        }
+        Obstacle::WrongRows => {
+            "a replica with correct rows that may stay: see commons replicas, or undrain a node".into()
+        }
+        Obstacle::NoFreeNode => "a node without a replica of the group: add one, or undrain one".into(),
+    })
 }
 
-/// Describes what a leaving replica waits for. It is removed once the remaining replicas no longer need it.
-fn waits_to_leave(seen: &Overview, network: &NetworkHealth, leader: &GroupReport, placed: &Placement) -> String {
-    let group: GroupId = placed.group;
-    let Some(conf) = leader.leads.as_ref() else { return String::new() };
-    let staying = seen.meta.topology.of(group).filter(|other| other.stage == ReplicaStage::Active);
-    let down: Vec<String> = staying.filter_map(|other| absence(seen, network, other.node)).collect();
-    let coming = seen
-        .meta
-        .topology
-        .of(group)
-        .find(|other| other.stage == ReplicaStage::Active && !conf.voters.contains(&other.replica));
-    match (down.is_empty(), coming) {
-        (false, _) => down.join("; "),
-        (true, Some(coming)) => format!("the new replica on {}", coming.node),
-        (true, None) => String::new(),
+/// Describes what a replica waits for in a move that is going on.
+fn waits_for(
+    seen: &Overview,
+    departing: &BTreeSet<ReplicaId>,
+    leader: &GroupReport,
+    placed: &Placement,
+) -> Option<String> {
+    if !departing.contains(&placed.replica) {
+        let is_full = heard(seen, placed.node)?.report.yields.contains(&cluster::exclusions::Exclusion::Full);
+        return is_full.then(|| format!("free space on the disk of {}", placed.node));
     }
+    let conf = leader.leads.as_ref()?;
+    let is_coming = |other: &&Placement| !departing.contains(&other.replica) && !conf.voters.contains(&other.replica);
+    let coming = seen.meta.topology.of(placed.group).find(is_coming)?;
+    Some(format!("the new replica on {}", coming.node))
 }
 
 /// Describes a node that is down or unreachable, with the remedy.

@@ -4,24 +4,25 @@ use super::api::{NodeInfo, NodesResponse};
 use super::held;
 use crate::health::NetworkHealth;
 use cluster::meta::request::{AgedReport, Overview};
-use cluster::meta::{NodeRow, Services};
-use cluster::topology::ReplicaStage;
-use wire::ids::NodeId;
+use cluster::meta::{NodeRow, Services, planning};
+use cluster::topology::Placement;
+use std::collections::BTreeSet;
+use wire::ids::{NodeId, ReplicaId};
 
 /// A node whose last report is older counts as dead.
 const DEAD_AFTER_MS: u64 = 2_500;
 
 /// Lists all nodes.
 pub fn nodes(seen: &Overview, network: &NetworkHealth) -> NodesResponse {
-    NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, network, row)).collect() }
+    let departing = planning::departing(&seen.meta);
+    NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, network, &departing, row)).collect() }
 }
 
-fn shown(seen: &Overview, network: &NetworkHealth, row: &NodeRow) -> NodeInfo {
+fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaId>, row: &NodeRow) -> NodeInfo {
     let heard = heard(seen, row.node);
-    let count = |stage| {
-        let on = seen.meta.topology.placed.iter().filter(|placed| placed.node == row.node && placed.stage == stage);
-        on.count() as u64
-    };
+    let held_here = seen.meta.topology.placed.iter().filter(|placed| placed.node == row.node);
+    let (leaving, staying): (Vec<&Placement>, Vec<_>) =
+        held_here.partition(|placed| departing.contains(&placed.replica));
     let yields = heard.iter().flat_map(|heard| &heard.report.yields);
     let leads = heard.map_or(0, |heard| heard.report.groups.iter().filter(|group| group.leads.is_some()).count());
     NodeInfo {
@@ -35,8 +36,8 @@ fn shown(seen: &Overview, network: &NetworkHealth, row: &NodeRow) -> NodeInfo {
         },
         yields: yields.map(|reason| format!("{reason:?}").to_lowercase()).collect(),
         leads: if is_dead(seen, row.node) { 0 } else { leads as u64 },
-        replicas: count(ReplicaStage::Active),
-        leaving: count(ReplicaStage::Leaving),
+        replicas: staying.len() as u64,
+        leaving: leaving.len() as u64,
         zone: row.zone.clone(),
         weight: row.weight,
         services: match &row.services {

@@ -1,11 +1,10 @@
 //! `_.Plan`, which shows what placement would change. It runs the real planner on a copy of the metadata.
 
 use super::api::{PlanRequest, PlanResponse, PlannedMove};
-use cluster::meta::{DesiredState, Meta, NodeRow, Services, controller};
-use cluster::topology::ReplicaStage;
+use cluster::meta::{DesiredState, Meta, NodeRow, Services, controller, planning};
 use std::collections::BTreeSet;
 use wire::Formats;
-use wire::ids::{GroupId, Incarnation, NodeId};
+use wire::ids::{Incarnation, NodeId};
 
 /// Returns the moves that placement would make now if the nodes in `asked` were removed or added.
 pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
@@ -21,18 +20,14 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
         let node = controller::join(&mut after, formats)?;
         after.nodes.push(hypothetical_node(node, formats));
     }
-    controller::plan(&mut after)?;
+    let (present, planned) = (planning::target(meta), planning::target(&after));
     let changes = meta.topology.all().filter_map(|group| {
-        let (before, then) = (here(meta, group), here(&after, group));
+        let (before, then) = (BTreeSet::from_iter(&present[&group]), BTreeSet::from_iter(&planned[&group]));
         let from: Vec<u64> = before.difference(&then).map(|node| node.0).collect();
         let to: Vec<u64> = then.difference(&before).map(|node| node.0).collect();
         (!from.is_empty() || !to.is_empty()).then_some(PlannedMove { group: group.0, from, to })
     });
     Ok(PlanResponse { moves: changes.collect() })
-}
-
-fn here(meta: &Meta, group: GroupId) -> BTreeSet<NodeId> {
-    meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active).map(|placed| placed.node).collect()
 }
 
 /// Returns the row of a hypothetical new node, which has no zone and a weight of 1.

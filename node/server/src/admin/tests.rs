@@ -6,9 +6,10 @@ use crate::health::{self, Health, NetworkHealth, Stalled};
 use actors::system::parked::{ParkedMessage, ParkedResponse};
 use cluster::consensus::Conf;
 use cluster::exclusions::Exclusion;
+use cluster::meta::eviction::{Holding, Survey};
 use cluster::meta::request::{AgedReport, GroupReport, Overview, PeerReport, Report};
 use cluster::meta::{DataKey, DesiredState, Meta, NodeRow, Services, controller};
-use cluster::topology::{ReplicaStage, Topology};
+use cluster::topology::{Placement, Topology};
 use wire::Formats;
 use wire::ids::{GroupId, Incarnation, Index, NodeId, ReplicaId, Term};
 
@@ -34,9 +35,10 @@ fn whole(count: u64) -> Overview {
     for _ in 1..count {
         let node = controller::join(&mut meta, Formats::KNOWN).unwrap();
         controller::register(&mut meta, row(node.0)).unwrap();
+        controller::plan(&mut meta).unwrap();
+        let departing = cluster::meta::planning::departing(&meta);
+        meta.topology.placed.retain(|placed| !departing.contains(&placed.replica));
     }
-    controller::plan(&mut meta).unwrap();
-    meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
     let heard = meta.nodes.iter().map(|row| AgedReport { age_ms: 100, report: report(&meta, row.node) }).collect();
     Overview { meta, leader: NodeId(1), heard }
 }
@@ -62,6 +64,28 @@ fn report(meta: &Meta, node: NodeId) -> Report {
     Report { node, version: meta.version(), yields: vec![], groups: groups.collect(), incoming: vec![] }
 }
 
+/// Returns the surveys of the nodes that have reported. All replicas vote and have the same log.
+fn surveys(seen: &Overview) -> Vec<Survey> {
+    let topology = &seen.meta.topology;
+    let holding = |placed: &Placement| Holding {
+        group: placed.group,
+        replica: placed.replica,
+        last: (Term(2), Index(100)),
+        conf: Conf::of_voters(topology.of(placed.group).map(|placed| placed.replica)),
+        leads: false,
+        details: Default::default(),
+    };
+    let survey = |AgedReport { report, .. }: &AgedReport| Survey {
+        report: report.clone(),
+        meta: seen.meta.clone(),
+        floor: ReplicaId(0),
+        holdings: topology.placed.iter().filter(|placed| placed.node == report.node).map(holding).collect(),
+        silence: Default::default(),
+        evicted: Default::default(),
+    };
+    seen.heard.iter().map(survey).collect()
+}
+
 fn said(found: &super::api::DoctorResponse) -> String {
     found.findings.iter().map(|one| format!("{}: {} ({})\n", one.severity, one.what, one.mend)).collect()
 }
@@ -69,7 +93,7 @@ fn said(found: &super::api::DoctorResponse) -> String {
 #[test]
 fn a_healthy_cluster_has_no_findings_and_no_moves() {
     let seen = whole(3);
-    assert_eq!(said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None)), "");
+    assert_eq!(said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None)), "");
     assert_eq!(moves::moves(&seen, &Default::default()).moves, []);
     assert_eq!(plan::plan(&seen.meta, &PlanRequest::default()).unwrap().moves, []);
     let all = nodes::nodes(&seen, &Default::default()).nodes;
@@ -84,24 +108,24 @@ fn a_healthy_cluster_has_no_findings_and_no_moves() {
 fn the_doctor_names_a_node_that_is_down_and_the_command_to_fix_it() {
     let mut seen = whole(3);
     seen.heard[2].age_ms = 65_000;
-    let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
+    let found = said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None));
     assert!(found.contains("error: n3 (host3:7070) is down: it has not reported for 65 s (start it; if it never comes back: commons remove n3, with --force if too few nodes would be left)"), "{found}");
     assert!(found.contains("tolerates 0 failures"), "{found}");
     assert_eq!(nodes::nodes(&seen, &Default::default()).nodes[2].state, "dead");
     seen.heard[1].report.yields = vec![Exclusion::Full];
     seen.meta.nodes[0].version = "2".into();
-    let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
+    let found = said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None));
     assert!(found.contains("the disk of n2 is full") && found.contains("different versions: 1, 2"), "{found}");
     seen.meta.nodes.iter_mut().for_each(|row| row.services = Services::Only(["wallet".to_string()].into()));
-    let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
+    let found = said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None));
     assert!(found.contains("no node runs cache: "), "{found}");
     let active = seen.meta.active;
     seen.meta.nodes[0].formats.newest.0 += 1;
-    let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
+    let found = said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None));
     assert!(found.contains(&format!("an old binary on n2, n3 keeps the cluster at {active}")), "{found}");
     seen.heard.clear();
     assert!(
-        said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None))
+        said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], None))
             .contains("groups without a leader: 0, 1, 2, 3, 4")
     );
 }
@@ -112,7 +136,7 @@ fn without_a_quorum_the_doctor_names_the_command_that_is_safe() {
         let mut seen = whole(count);
         seen.heard.truncate(count as usize - 2);
         seen.heard.iter_mut().for_each(|heard| heard.report.groups.clear());
-        doctor::doctor(&seen, &Default::default(), &[], None).findings.remove(0).mend
+        doctor::doctor(&seen, &surveys(&seen), &Default::default(), &[], None).findings.remove(0).mend
     };
     assert!(remedy(5).ends_with("commons remove n4 n5 --force"), "{}", remedy(5));
     assert!(remedy(3).contains("commons recover --lost-quorum"), "{}", remedy(3));
@@ -124,7 +148,7 @@ fn the_doctor_reports_parked_messages() {
     let message = ParkedMessage { to: "wallet.Finish".into(), entity: "w1".into(), ..Default::default() };
     let found = |messages: &[ParkedMessage], cursor: &str| {
         let parked = ParkedResponse { messages: messages.to_vec(), cursor: cursor.into() };
-        said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], Some(&parked)))
+        said(&doctor::doctor(&seen, &[], &Default::default(), &["cache", "wallet"], Some(&parked)))
     };
     assert_eq!(found(&[], ""), "");
     let one = found(std::slice::from_ref(&message), "");
@@ -185,7 +209,7 @@ fn a_node_that_another_node_hears_is_not_called_down() {
     seen.heard.truncate(3);
     seen.heard.iter_mut().for_each(|heard| heard.report.groups.clear());
     health.network.running.insert(NodeId(5));
-    let found = said(&doctor::doctor(&seen, &health, &[], None));
+    let found = said(&doctor::doctor(&seen, &[], &health, &[], None));
     assert!(found.contains("n5 is running, but unreachable") && !found.contains("--force"), "{found}");
     let nodes = nodes::nodes(&seen, &health.network).nodes;
     assert_eq!([nodes[3].state.as_str(), nodes[4].state.as_str()], ["dead", "unreachable"]);
@@ -196,7 +220,7 @@ fn a_voter_that_has_not_caught_up_is_no_redundancy() {
     let mut health = Health::default();
     health.network.running.insert(NodeId(3));
     health.reports.push(health::Report { behind: vec![(GroupId(2), NodeId(3))], ..Default::default() });
-    let found = said(&doctor::doctor(&whole(3), &health, &[], None));
+    let found = said(&doctor::doctor(&whole(3), &[], &health, &[], None));
     assert!(found.contains("error: n3 has not caught up in groups 2"), "{found}");
     assert!(found.contains("error: the cluster tolerates 0 failures"), "{found}");
 }
@@ -207,7 +231,7 @@ fn a_stalled_voter_is_no_redundancy() {
     health.network.running.insert(NodeId(3));
     let stalled = vec![Stalled { group: GroupId(2), node: NodeId(3), seconds: 12 }];
     health.reports.push(health::Report { stalled, ..Default::default() });
-    let found = said(&doctor::doctor(&whole(3), &health, &[], None));
+    let found = said(&doctor::doctor(&whole(3), &[], &health, &[], None));
     assert!(found.contains("error: replicas on n3 have not advanced for 12 s, in groups 2"), "{found}");
     assert!(found.contains("error: the cluster tolerates 0 failures"), "{found}");
 }

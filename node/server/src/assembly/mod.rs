@@ -1,6 +1,7 @@
 //! Builds a node from its storage engines, consensus, network, metadata and actors. The listeners are started
 //! afterwards, in front of the result.
 
+mod copied;
 mod peers;
 mod read_damage;
 pub(crate) mod row_hashes;
@@ -63,6 +64,8 @@ pub struct NodeParts {
     /// Whether to create the log. That is allowed only in a new data directory, because recreating a log would lose the
     /// node's Raft votes.
     pub is_new: bool,
+    /// Whether the data directory is a copy (P44).
+    pub is_copy: bool,
     /// The cached cluster metadata, or `None` if this node creates the cluster.
     pub kept: Option<CachedMeta>,
     /// The cluster token, which every node accepts.
@@ -114,6 +117,7 @@ pub struct Assembled {
     watch: disk::Watch,
     running: Running,
     living: tokio::task::JoinHandle<()>,
+    settling_copy: Option<tokio::task::JoinHandle<()>>,
     /// Keeps the handlers alive, because the network holds only a weak reference to them.
     incoming: Arc<Incoming>,
 }
@@ -176,6 +180,7 @@ impl Opened {
         let settings = Settings {
             boot: node_parts.incarnation.0,
             seed: random.random(),
+            is_copy: node_parts.is_copy,
             window_bytes_max: WINDOW_BYTES_MAX,
             archive_start_hold: std::time::Duration::from_secs(30),
             ..limits
@@ -240,6 +245,8 @@ impl Opened {
         let backup_clock = BackupClock::default();
         let (agent, groups) = backups::agent(identity, seats(&running), &member, &network, backup_clock.clone());
         let _ = incoming.backup.set(agent.clone());
+        let settle_copy = || tokio::spawn(copied::settle(member.clone(), agent.clone(), node_parts.folder.clone()));
+        let settling_copy = node_parts.is_copy.then(settle_copy);
         let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();
         let others = PeerClient { me: node, network: network.clone(), member: member.clone(), jump_file, last_format };
         let resources = sdk::Resources::default();
@@ -302,6 +309,7 @@ impl Opened {
             watch,
             running,
             living,
+            settling_copy,
             incoming,
         })
     }
@@ -318,6 +326,7 @@ impl Assembled {
     /// Lets actors and threads finish their work, then closes the engines. Close the listeners first.
     pub fn stop(self) {
         self.reading_settings.abort();
+        self.settling_copy.iter().for_each(|task| task.abort());
         self.backups.stop();
         self.hasher.stop();
         self.router.stop();
@@ -352,6 +361,7 @@ impl NodeParts {
             cluster: self.cluster,
             me,
             floor,
+            is_copy: self.is_copy,
             engine: self.engine.clone(),
             token: self.token.clone(),
             meta: Arc::new(cached.meta),

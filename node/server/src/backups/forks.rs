@@ -60,13 +60,13 @@ impl Records {
             severity: "error".into(),
             what: format!(
                 "another copy of this cluster has written to {location}. Either one of the two is a clone, or this one \
-                 has lost writes because its disks were rolled back or its meta group was rebuilt. Its backups \
-                 now have the id {history}"
+                 was moved to other disks, or it has lost writes because its disks were rolled back or its meta group \
+                 was rebuilt. Its backups now have the id {history}"
             ),
             mend: format!(
                 "if there is a clone, give it another backup.to. After a rollback, recover the writes with commons \
-                 restore --from {location} --cluster {from} --data DIR --secret-file FILE. To end this error, and let \
-                 the backups from before the split be pruned, delete {folder}/{}",
+                 restore --from {location} --cluster {from} --data DIR --secret-file FILE. After a move nothing is \
+                 lost. To end this error, and let the backups from before the split be pruned, delete {folder}/{}",
                 fork.path(),
             ),
         });

@@ -76,7 +76,13 @@ pub(crate) fn agent(
         data_key,
         groups: groups.iter_mut().map(gate).collect(),
         meta: member.meta(),
-        host: Arc::new(NodeHost { network: network.clone(), keyring, clock }),
+        host: Arc::new(NodeHost {
+            network: network.clone(),
+            member: member.clone(),
+            keyring,
+            started_ns: clock.after_writes_ns(),
+            clock,
+        }),
         snapshots: Snapshots::OnThreads,
         mutant: None,
     });
@@ -153,7 +159,9 @@ impl Backups {
 
 struct NodeHost {
     network: Network,
+    member: Member,
     keyring: Keyring,
+    started_ns: i64,
     clock: BackupClock,
 }
 
@@ -179,5 +187,10 @@ impl Host for NodeHost {
     fn secrets(&self) -> Vec<Secret> {
         let secrets = self.keyring.secrets();
         [vec![secrets.current], secrets.accepted].concat()
+    }
+
+    fn cloned_ns(&self) -> BoxFuture<'static, Option<i64>> {
+        let (member, started_ns) = (self.member.clone(), self.started_ns);
+        Box::pin(async move { member.is_clone().await.then_some(started_ns) })
     }
 }

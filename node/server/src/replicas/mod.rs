@@ -22,7 +22,7 @@ use api::{
 use cluster::member::{Member, kind};
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::meta::{Meta, differences};
-use cluster::topology::{Placement, ReplicaStage};
+use cluster::topology::Placement;
 use cluster::transport::Network;
 use futures::future::try_join_all;
 use serde::de::DeserializeOwned;
@@ -101,10 +101,13 @@ impl Comparer {
     /// Returns the replicas of a group, or the reason why they cannot be compared at present.
     fn replicas(&self, group: GroupId) -> Result<Vec<Placement>, String> {
         let meta = self.meta();
-        let check = |placed: &Placement| match placed.stage {
-            _ if meta.absent.contains_key(&placed.node) => Err(format!("{} is down", placed.node)),
-            ReplicaStage::Leaving => Err(format!("the replica on {} is being moved or replaced", placed.node)),
-            ReplicaStage::Active => Ok(*placed),
+        let departing = cluster::meta::planning::departing(&meta);
+        let check = |placed: &Placement| match placed.node {
+            node if meta.absent.contains_key(&node) => Err(format!("{node} is down")),
+            node if departing.contains(&placed.replica) => {
+                Err(format!("the replica on {node} is being moved or replaced"))
+            }
+            _ => Ok(*placed),
         };
         meta.topology.of(group).map(check).collect()
     }

@@ -10,7 +10,7 @@ use crate::recovery::damage;
 use crate::shutdown;
 use cluster::trust::Keyring;
 use std::sync::Arc;
-use storage::data_dir::DataDir;
+use storage::data_dir::{DataDir, location};
 use storage::disk::RealDisk;
 use storage::state::rocks::{Presence, Rocks};
 use wire::ids::NodeId;
@@ -80,6 +80,10 @@ fn open(
         // empty engines as the start of a new cluster.
         return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
     }
+    let is_copy = location::is_copy(&config.data)?;
+    if !is_copy {
+        location::record(&config.data)?;
+    }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
     let engine = Arc::new(Rocks::open(&folder.state(), presence, &budget.engine())?);
     let disk = RealDisk::open(folder.log()).map_err(|error| StartError::LogFolder { folder: folder.log(), error })?;
@@ -91,6 +95,7 @@ fn open(
         node: identity.node,
         incarnation: identity.incarnation,
         is_new: !identity.complete,
+        is_copy,
         kept: cached,
         token,
         groups: config.groups,

@@ -13,14 +13,15 @@ pub const OTHER_FIELDS: [&str; 2] = ["additionalProperties", "unevaluatedPropert
 /// The schema of an endpoint's request or reply. It must have been checked, which rules out cycles of references.
 pub struct SideSchema {
     pub root: Value,
-    /// A validator for each pattern, if any names fields.
+    /// A validator for each pattern, if any names fields or may tell variants apart.
     patterns: BTreeMap<String, Validator>,
 }
 
 impl SideSchema {
     pub fn new(root: Value) -> Result<SideSchema, String> {
         let mut patterns = BTreeMap::new();
-        if root.to_string().contains("\"patternProperties\"") {
+        let text = root.to_string();
+        if ["\"patternProperties\"", "\"anyOf\"", "\"oneOf\"", "\"if\""].iter().any(|keyword| text.contains(keyword)) {
             for pattern in Measure::of(&root)?.patterns {
                 let validator = Validator::new(&json!({ "pattern": pattern }))?;
                 patterns.insert(pattern, validator);
@@ -82,9 +83,13 @@ impl SideSchema {
 
     /// Returns the schemas that are given for a field by its name or by a pattern.
     pub fn declarations<'a>(&self, all: &[&'a Value], name: &str) -> Vec<&'a Value> {
-        let matches = |pattern: &str| self.patterns.get(pattern).is_some_and(|it| it.problem(name.into()).is_none());
         let by_name = all.iter().filter_map(|part| part["properties"].get(name));
         let by_pattern = all.iter().filter_map(|part| part["patternProperties"].as_object()).flatten();
-        by_name.chain(by_pattern.filter(|(pattern, _)| matches(pattern)).map(|(_, schema)| schema)).collect()
+        by_name.chain(by_pattern.filter(|(pattern, _)| self.matches(pattern, name)).map(|(_, schema)| schema)).collect()
+    }
+
+    /// Tests a text with a pattern of the schema.
+    pub fn matches(&self, pattern: &str, text: &str) -> bool {
+        self.patterns.get(pattern).is_some_and(|it| it.problem(text.into()).is_none())
     }
 }

@@ -197,7 +197,8 @@ fn a_refusal_keeps_its_wait_and_its_data() {
 
 #[test]
 fn a_reply_loses_its_undeclared_fields_at_every_depth() {
-    let variant = |kind: &str, field: &str| json!({"properties": {"kind": {"const": kind}, field: {}}});
+    let told_by = |kind: serde_json::Value, field: &str| json!({"properties": {"kind": kind, field: {}}});
+    let variant = |kind: &str, field: &str| told_by(json!({"const": kind}), field);
     let line = json!({"$ref": "#/$defs/line"});
     let declaration = json!({"response": {
         "properties": {
@@ -208,6 +209,8 @@ fn a_reply_loses_its_undeclared_fields_at_every_depth() {
             "both": {"allOf": [line, {"properties": {"note": {}}, "required": ["id"]}]},
             "either": {"anyOf": [line, {"type": "null"}]},
             "variant": {"oneOf": [variant("public", "price"), variant("private", "cost")]},
+            "prefixed": {"anyOf": [told_by(json!({"pattern": "^pub"}), "price"), told_by(json!({"pattern": "^pri"}), "cost")]},
+            "ranked": {"anyOf": [told_by(json!({"maximum": 1}), "price"), told_by(json!({"exclusiveMinimum": 1}), "cost")]},
             "gift": {"if": {"required": ["price"]}, "then": line, "else": {"properties": {"cost": {}}}},
             "tags": {"properties": {}, "patternProperties": {"^x-": line}},
             "strict": {"properties": {"price": {}}, "additionalProperties": false},
@@ -229,6 +232,8 @@ fn a_reply_loses_its_undeclared_fields_at_every_depth() {
         ("either", &whole, &part),
         ("variant", &of_kind("public"), &json!({"kind": "public", "price": 1})),
         ("variant", &of_kind("private"), &json!({"kind": "private", "cost": 2})),
+        ("prefixed", &of_kind("public"), &json!({"kind": "public", "price": 1})),
+        ("ranked", &json!({"kind": 1, "price": 1, "cost": 2}), &json!({"kind": 1, "price": 1})),
         ("gift", &whole, &part),
         ("tags", &json!({"x-a": whole, "cost": 2}), &json!({"x-a": part})),
         ("strict", &whole, &part),

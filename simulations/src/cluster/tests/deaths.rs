@@ -94,9 +94,8 @@ fn a_founder_keeps_serving_when_three_nodes_join_at_once_and_die() {
 
 #[test]
 fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
-    let scenario = |ms, mutant: Option<RecoveryMutant>| {
+    let scenario = |ms| {
         let mut world = cluster(ms, 3);
-        mutant.into_iter().for_each(|mutant| world.remove_rule(mutant));
         let before = meta(&world).topology.placed.clone();
         join(&mut world, 1);
         run_for_ms(&mut world, ms)?;
@@ -106,8 +105,7 @@ fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
         assert!(ms > 0 || meta(&world).topology.placed == before, "a replica that never left was copied again");
         Ok::<_, String>(())
     };
-    fault_delays_ms().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
-    assert!(scenario(0, Some(RecoveryMutant::KeepDeadMoves)).is_err_and(|why| why.contains("was not removed")));
+    fault_delays_ms().for_each(|ms| scenario(ms).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
 #[test]
 fn all_money_is_present_or_reported_lost_after_a_forced_removal() {
     // These five seeds together produce every kind of loss that is expected below.
-    let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 2, 4, 5, 9] };
+    let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 1, 4, 6, 9] };
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let losses: Vec<Loss> = seeds.into_iter().flat_map(run).collect();
     for expected in ["is finished now", "was refunded", "was credited again", "was reversed", "too much", "messages"] {

@@ -287,15 +287,16 @@ fn a_group_is_rebuilt_from_the_survivor_with_the_newest_log() {
     let scenario = |world: &mut World| {
         // A replica is moving in. It has its snapshot and is ahead of the surviving voter, which is cut off.
         let (group, (lost, voter)) = (GroupId(1), quorum_of(world, GroupId(1)));
-        let learner = (0..5).find(|machine| !holders(world, group).contains(machine)).expect("a free machine exists");
-        let (from, to) = (world.row(voter).node, world.row(learner).node);
-        let replica = world.newest_meta().and_then(|meta| meta.topology.of(group).find(|it| it.node == from).copied());
-        let replica = replica.expect("the replica is placed").replica;
+        let (before, from) = (holders(world, group), world.row(voter).node);
         lost.into_iter().for_each(|machine| world.wires.cut(machine, voter, world.now + 5_000 * MS));
         until(world, |world| (0..5).any(|machine| world.leads_meta(machine)));
-        world.script(move |meta| crate::cluster::faults::move_to(meta, replica, to));
-        let store = |world: &World| world.machines[learner].life.as_ref()?.slots[&group].get();
-        until(world, |world| store(world).is_some_and(|store| store.state().applied.0 > 0));
+        world.script(move |meta| {
+            cluster::meta::desired_state::set(meta, from, Some(cluster::meta::DesiredState::Drain), false)?;
+            cluster::meta::controller::plan(meta)
+        });
+        let store = |world: &World, machine: usize| world.machines[machine].life.as_ref()?.slots[&group].get();
+        let has_rows = |world: &World, machine| store(world, machine).is_some_and(|store| store.state().applied.0 > 0);
+        until(world, |world| (0..5).any(|machine| !before.contains(&machine) && has_rows(world, machine)));
         kill(world, lost);
         let operator = Operator { lost };
         operator.finish(world)?;

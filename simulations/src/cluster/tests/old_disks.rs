@@ -1,41 +1,13 @@
-//! Tests that restore a node's disk from an old backup, and show when the cluster detects that and when it cannot.
+//! Tests that restore a node's disk from an old copy (P17, P44).
 
 use super::directed::{cut_off, settled, until};
 use crate::cluster::world::MS;
-use crate::cluster::{Plan, World};
-use cluster::meta::{Meta, NodeRow, controller};
-use std::sync::Arc;
-use storage::disk::{CrashMode, MemoryDisk};
-use storage::state::Memory;
+use crate::cluster::{Plan, RecoveryMutant, World, run};
+use crate::consensus::Trace;
+use cluster::meta::{NodeRow, controller};
 use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
-
-/// A copy of a running machine's data directory.
-struct Backup {
-    machine: usize,
-    disk: MemoryDisk,
-    engine: Memory,
-    meta: Option<Arc<Meta>>,
-}
-
-impl Backup {
-    fn of(world: &World, machine: usize) -> Backup {
-        let host = &world.machines[machine];
-        Backup {
-            machine,
-            disk: host.disk.copy().crash(CrashMode::Kept),
-            engine: host.engine.crash(),
-            meta: host.meta.clone(),
-        }
-    }
-
-    fn restore(self, world: &mut World, down_ms: u64) {
-        world.crash(self.machine, down_ms * MS);
-        let host = &mut world.machines[self.machine];
-        (host.disk, host.engine, host.meta, host.put_back) = (self.disk, Arc::new(self.engine), self.meta, true);
-    }
-}
 
 fn run_for_ms(world: &mut World, ms: u64) {
     world.run_until(world.now + ms * MS, |_| false).expect("no checker fails");
@@ -54,14 +26,15 @@ fn a_follower_restored_from_an_old_copy_is_detected_and_replaced_if_the_leader_i
     let mut replaced = 0;
     for seed in 0..20 {
         let (mut world, machines) = three_nodes(seed);
-        let backup = Backup::of(&world, machines[1 + seed as usize % 2]);
+        let old = machines[1 + seed as usize % 2];
+        let backup = world.copy_disk(old);
         // Depending on the seed, the backup misses anything from a few entries to more than the leader's log retains.
         run_for_ms(&mut world, 200 + seed * 200);
         let term = |world: &World| world.leader(GROUP).map(|(_, view)| view.term);
         let (before, down_ms) = (term(&world), seed % 5 * 700);
         // Cut the node off from the leader, which could otherwise refill its log before the first heartbeat.
-        world.wires.cut(backup.machine, machines[0], world.now + (down_ms + 300) * MS);
-        backup.restore(&mut world, down_ms);
+        world.wires.cut(old, machines[0], world.now + (down_ms + 300) * MS);
+        world.restore(old, backup, down_ms * MS);
         run_for_ms(&mut world, down_ms + 300);
         // While the node is down, the placement controller may rebalance the leaders.
         assert!(
@@ -79,9 +52,9 @@ fn a_follower_restored_from_an_old_copy_is_detected_and_replaced_if_the_leader_i
 fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss() {
     for seed in 5..15 {
         let (mut world, [_, old, _]) = three_nodes(seed);
-        let backup = Backup::of(&world, old);
+        let backup = world.copy_disk(old);
         run_for_ms(&mut world, 200 + seed * 200);
-        backup.restore(&mut world, 0);
+        world.restore(old, backup, 0);
         run_for_ms(&mut world, 300);
         world.heal().expect("the cluster recovers");
     }
@@ -91,9 +64,9 @@ fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss()
 fn under_newly_elected_leaders_a_restored_node_catches_up_like_a_lagging_one() {
     for seed in 0..10 {
         let (mut world, [old, others @ ..]) = three_nodes(seed);
-        let backup = Backup::of(&world, old);
+        let backup = world.copy_disk(old);
         run_for_ms(&mut world, 200 + seed * 400);
-        backup.restore(&mut world, 6_000);
+        world.restore(old, backup, 6_000 * MS);
         others.into_iter().for_each(|machine| world.crash(machine, MS));
         run_for_ms(&mut world, 6_500);
         world.heal().expect("nothing is lost");
@@ -101,17 +74,33 @@ fn under_newly_elected_leaders_a_restored_node_catches_up_like_a_lagging_one() {
     }
 }
 
-/// This shows a known limitation: no running node knows of the lost writes. Only the checkers detect the loss.
 #[test]
-fn a_quorum_of_a_restored_and_a_lagging_node_loses_acknowledged_writes() {
-    let (mut world, [leader, old, lagging]) = three_nodes(0);
-    let backup = Backup::of(&world, old);
-    cut_off(&mut world, lagging, 2_000);
-    run_for_ms(&mut world, 1_900);
-    world.crash(leader, 60_000 * MS);
-    backup.restore(&mut world, 1);
-    let why = world.run_until(world.now + 10_000 * MS, |_| false).expect_err("the histories must diverge");
+fn a_restored_and_a_lagging_node_wait_for_the_third_and_lose_no_write() {
+    let scenario = |seed, mutant: Option<RecoveryMutant>| {
+        let (mut world, [leader, old, lagging]) = three_nodes(seed);
+        mutant.into_iter().for_each(|mutant| world.remove_rule(mutant));
+        let backup = world.copy_disk(old);
+        cut_off(&mut world, lagging, 2_000);
+        run_for_ms(&mut world, 1_900);
+        world.crash(leader, 10_000 * MS);
+        world.restore(old, backup, MS);
+        world.run_until(world.now + 9_900 * MS, |_| false)?;
+        assert!(world.leader(GROUP).is_none());
+        world.heal()
+    };
+    (0..5).for_each(|seed| scenario(seed, None).expect("nothing is lost"));
+    let why = scenario(0, Some(RecoveryMutant::IgnoreCopy)).expect_err("the histories must diverge");
     assert!(why.contains("another applied"), "{why}");
+}
+
+#[test]
+fn random_runs_start_nodes_from_old_copies() {
+    let restored = |seed| {
+        let plan = Plan { nodes: 3 + seed as usize % 3, copy_every_ms: 500, faulty_ms: 20_000, ..Plan::of(seed) };
+        run(plan, Trace::default()).unwrap_or_else(|why| panic!("seed {seed}: {why}")).counts.restored_copies
+    };
+    let seeds = if cfg!(feature = "long-tests") { 600 } else { 40 };
+    assert!((0..seeds).map(restored).sum::<u64>() >= seeds / 4);
 }
 
 #[test]

@@ -6,7 +6,6 @@ use crate::cluster::machine::Machine;
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, RecoveryMutant, World};
 use cluster::meta::Meta;
-use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::NodeId;
@@ -22,7 +21,8 @@ fn meta(world: &World) -> &Meta {
 }
 
 fn leaving(world: &World) -> BTreeSet<NodeId> {
-    let leaving = meta(world).topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
+    let departing = cluster::meta::planning::departing(meta(world));
+    let leaving = meta(world).topology.placed.iter().filter(|placed| departing.contains(&placed.replica));
     leaving.map(|placed| placed.node).collect()
 }
 

@@ -4,12 +4,12 @@ use super::deaths::{LEASES_END_MS, cluster, fault_delays_ms, join, meta, run_for
 use super::directed::cut_off;
 use crate::cluster::World;
 use crate::cluster::world::MS;
-use cluster::meta::eviction::{self, Holding, NodeLease, SILENCE, Survey};
+use crate::partitions::{check_every_partition, rebuilt_by};
+use cluster::meta::eviction::{Holding, Survey};
 use cluster::meta::request::Report;
 use cluster::meta::{DesiredState, Meta, controller, desired_state};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-use wire::ids::{GroupId, NodeId, ReplicaId};
+use wire::ids::NodeId;
 
 /// Returns the surveys of these machines.
 fn surveys(world: &World, machines: &[usize]) -> Vec<Survey> {
@@ -27,62 +27,6 @@ fn surveys(world: &World, machines: &[usize]) -> Vec<Survey> {
         })
     };
     machines.iter().filter_map(survey).collect()
-}
-
-/// Returns the groups that one side would rebuild if an operator removed all other nodes by force.
-fn rebuilt_by(side: &[Survey]) -> BTreeSet<GroupId> {
-    let newest = side.iter().map(|survey| &survey.meta).max_by_key(|meta| meta.version()).expect("a node is up");
-    let is_other = |node: &NodeId| side.iter().all(|survey| survey.report.node != *node);
-    let others = newest.nodes.iter().map(|row| row.node).filter(is_other).collect();
-    let planned = eviction::plan(newest, &others, side).ok().flatten();
-    planned.into_iter().flat_map(|eviction| eviction.rebuilt.into_keys()).collect()
-}
-
-/// Whether a node keeps its lease if only the nodes of its side answer it.
-fn keeps_lease(survey: &Survey, side: &[Survey]) -> bool {
-    let (me, mut lease) = (survey.report.node, NodeLease::new(BTreeSet::new(), Duration::ZERO));
-    side.iter().for_each(|other| lease.answered(other.report.node, SILENCE));
-    lease.renew(&survey.meta, me, SILENCE);
-    lease.is_held(SILENCE)
-}
-
-/// Whether one side could elect a leader of the group by itself. Each node acts on its own meta and membership.
-fn can_run(side: &[Survey], group: GroupId) -> bool {
-    let active = side.iter().filter(|survey| keeps_lease(survey, side));
-    let held: Vec<&Holding> = active.flat_map(|survey| &survey.holdings).filter(|held| held.group == group).collect();
-    held.iter().any(|candidate| {
-        let supports = |voter: &&ReplicaId| held.iter().any(|it| it.replica == **voter && it.last <= candidate.last);
-        let wins = |voters: &[ReplicaId]| voters.iter().filter(supports).count() * 2 > voters.len();
-        let conf = &candidate.conf;
-        conf.votes(candidate.replica)
-            && wins(&conf.voters)
-            && (conf.voters_outgoing.is_empty() || wins(&conf.voters_outgoing))
-    })
-}
-
-/// Checks every partition that could begin now, and returns in how many a forced removal would rebuild a group.
-fn check_every_partition(world: &World) -> Result<usize, String> {
-    let all = surveys(world, &(0..world.machines.len()).collect::<Vec<_>>());
-    let mut rebuilds = 0;
-    for bits in 1..(1u32 << all.len()) - 1 {
-        let side = |bit| -> Vec<Survey> {
-            all.iter().enumerate().filter(|(at, _)| bits >> at & 1 == bit).map(|(_, it)| it.clone()).collect()
-        };
-        let (survivors, others) = (side(1), side(0));
-        let rebuilt = rebuilt_by(&survivors);
-        if let Some(group) = rebuilt.iter().find(|group| can_run(&others, **group)) {
-            let describe = |survey: &Survey| {
-                let (node, meta) = (survey.report.node, &survey.meta);
-                let held: Vec<_> = survey.holdings.iter().filter(|held| held.group == *group).collect();
-                let placed: Vec<_> = meta.topology.of(*group).collect();
-                format!("{node} has {held:?}, and version {} with {placed:?} and {:?}\n", meta.version(), meta.voters)
-            };
-            let [survivors, others] = [survivors, others].map(|side| side.iter().map(describe).collect::<String>());
-            return Err(format!("these nodes would rebuild {group}:\n{survivors}although these can run it:\n{others}"));
-        }
-        rebuilds += usize::from(!rebuilt.is_empty());
-    }
-    Ok(rebuilds)
 }
 
 /// Drains a random set of nodes, and returns the others to service.
@@ -118,7 +62,10 @@ fn no_partition_during_drains_lets_one_side_rebuild_a_group_that_the_other_can_r
             while world.now < end {
                 let step_ms = world.rng.between(1, 160);
                 run_for_ms(&mut world, step_ms)?;
-                rebuilds += check_every_partition(&world)?;
+                rebuilds += check_every_partition(
+                    &surveys(&world, &Vec::from_iter(0..world.machines.len())),
+                    &BTreeMap::new(),
+                )?;
             }
         }
         Ok(rebuilds)

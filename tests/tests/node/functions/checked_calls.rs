@@ -247,7 +247,10 @@ async fn a_call_with_returning_counts_once_against_the_rate_limit() -> Result<()
 async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    for (name, logged, expected) in [("reread", "id", "found"), ("stopped", "m", "unsafe_retry")] {
+    let (rename, backfill) = (json!({"renamed": {"n": "m"}}), json!({"backfill": {"m": 1}}));
+    for (name, change, logged, expected) in
+        [("reread", &rename, "id", "found"), ("stopped", &rename, "m", "unsafe_retry"), ("filled", &backfill, "id", "found")]
+    {
         let source = |end: &str| {
             format!(
                 "export default async () => {{
@@ -262,7 +265,7 @@ async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
         http.deploy(name, &source("throw new Error('down')"), json!({})).await?;
         assert_eq!(http.send("POST", "/v1/function/Call", &headers, body.as_bytes()).await?.code, 500);
 
-        let tables = json!({"t": {"renamed": {"n": "m"}}, "u": {}});
+        let tables = json!({"t": change, "u": {}});
         must(&http, "db/SetSchema", json!({"database": name, "tables": tables})).await?;
         let repaired = source("return { m: record.m ? 'found' : 'missing' }");
         must(&http, "function/Update", json!({"name": name, "source": repaired})).await?;

@@ -74,7 +74,9 @@ async fn workers_keep_a_class_until_its_script_changes() -> Result<()> {
     assert_eq!(runtime().await?, "worker");
 
     add(&host, "a-one", &[("commons.toml", &file), ("counter.js", &script(-2))], &[])?;
-    let pushed = host.run("push")?;
+    assert_has(&host.refused("push")?, &["services.a-one.actors.Counter: workers run this class", "--force"]);
+    assert_eq!(runtime().await?, "worker");
+    let pushed = host.run("push --force")?;
     assert_has(&(pushed.out + &pushed.err), &["workers run this class", r#""worker" -> "js""#]);
     assert_eq!(runtime().await?, "js");
     worker.abort();

@@ -9,7 +9,7 @@ use super::timeout_stream::TimeoutStream;
 use super::tls::Tls;
 use crate::ingress::DRAIN;
 use crate::log_throttle::LogThrottle;
-use crate::send_budget::Backlog;
+use crate::send_budget::{Backlog, limit_unsent};
 use crate::shutdown::Stop;
 use axum::response::Response;
 use hyper::body::Incoming;
@@ -110,6 +110,7 @@ pub async fn serve(
             continue;
         };
         set_socket_options(&stream);
+        limit_unsent(&stream);
         let guard = ConnectionGuard::new(stop.clone(), Arc::new(permit), middleware.ingress.gate.unsent.open());
         let opening = open(stream, tls.as_ref().map(Tls::acceptor), limits.timeout, stop.clone());
         let (middleware, watcher, tls) = (middleware.clone(), graceful.watcher(), tls.as_ref().map(|_| OverTls));

@@ -1,5 +1,7 @@
 //! The WebSocket handshake, over HTTP/1.1 (RFC 6455) and as an extended CONNECT of HTTP/2 (RFC 8441).
 
+use super::charged_input::ChargedInput;
+use super::connection_guard::ConnectionGuard;
 use super::reply;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header, request::Parts};
@@ -23,7 +25,8 @@ const BUFFER_BYTES: usize = 4 << 10;
 const WRITE_BUFFER_BYTES_MAX: usize = client::tunnel::MESSAGE_BYTES_MAX + BUFFER_BYTES;
 
 /// An open WebSocket.
-pub type Socket = WebSocketStream<TokioIo<Upgraded>>;
+pub type Socket = WebSocketStream<Connection>;
+pub type Connection = ChargedInput<TokioIo<Upgraded>>;
 
 /// Returns whether the request asks for a WebSocket.
 pub fn is_requested(parts: &Parts) -> bool {
@@ -71,7 +74,8 @@ pub fn upgrade<F: Future<Output = ()> + Send>(
     tokio::spawn(async move {
         match upgrade.await {
             Ok(connection) => {
-                let connection = TokioIo::new(connection);
+                let backlog = parts.extensions.get::<ConnectionGuard>().map(|guard| guard.backlog.clone());
+                let connection = ChargedInput::new(TokioIo::new(connection), backlog, bytes_max);
                 serve(WebSocketStream::from_raw_socket(connection, Role::Server, Some(config)).await, parts).await;
             }
             Err(error) => tracing::debug!(%error, "a connection ended during its upgrade to a WebSocket"),

@@ -46,6 +46,7 @@ mod admitted;
 mod body;
 mod call;
 mod charged_body;
+mod charged_input;
 mod client_address;
 mod client_module;
 mod compress;

@@ -219,11 +219,11 @@ impl Listener {
         };
         match incoming {
             Incoming::Plain(stream, input) => {
-                limit_unsent(&stream);
+                crate::send_budget::limit_unsent(&stream);
                 self.client(stream, input, peer, slot, deadline, stop).await
             }
             Incoming::Client(stream) => {
-                limit_unsent(stream.get_ref().0);
+                crate::send_budget::limit_unsent(stream.get_ref().0);
                 self.client(stream, BytesMut::new(), peer, slot, deadline, stop).await
             }
             Incoming::RemotePlain(stream) => {
@@ -268,15 +268,6 @@ impl Listener {
             }
         }
     }
-}
-
-/// Keeps what a client does not read in the node, where the send budget counts it. Otherwise the system takes megabytes
-/// for each connection, and resets other connections when it runs out.
-#[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
-fn limit_unsent(stream: &TcpStream) {
-    // This fails if the peer has already disconnected, which the first read then reports.
-    #[cfg(target_os = "linux")]
-    let _ = socket2::SockRef::from(stream).set_tcp_notsent_lowat(128 << 10);
 }
 
 /// Sets the socket options that send small frames at once and detect a peer that has vanished.

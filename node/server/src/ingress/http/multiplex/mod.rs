@@ -26,8 +26,6 @@ use crate::limiter::{self, Counted};
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
 use axum::response::Response;
-use hyper::upgrade::Upgraded;
-use hyper_util::rt::TokioIo;
 use sdk::runtime::Taker;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -43,7 +41,7 @@ use wire::{Error, error::reasons};
 /// The most streams on one socket.
 pub const STREAMS_MAX: usize = 100;
 
-type Session = super::socket::Session<TokioIo<Upgraded>>;
+type Session = super::socket::Session<handshake::Connection>;
 
 /// A frame from the client. Other fields are ignored, because stored pages have their own copy of the client.
 #[derive(Deserialize)]

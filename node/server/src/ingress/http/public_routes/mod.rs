@@ -285,7 +285,8 @@ impl RouteCall {
 /// Hides the details of the cluster's errors from anonymous visitors, because they may name the account or nodes.
 fn redact_for_visitors(error: Error) -> Error {
     // A visitor must not learn whether the account is suspended or deleted.
-    if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
+    let is_full = error.is(&crate::accounts::api::STORAGE_QUOTA);
+    if error.source == Source::Cluster && matches!(error.code, 401 | 403) && !is_full {
         return NO_SUCH_LINK.refuse("not found");
     }
     let error = error.without_details();

@@ -72,6 +72,23 @@ async fn the_clients_that_have_stalled_longest_make_room_for_one_that_reads() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn requests_that_never_end_on_web_sockets_stay_within_the_budget() {
+    let (node, mut clients) = (small_node(), vec![]);
+    for _ in 0..10 {
+        let (mut socket, _, guard) =
+            open(&node, "/v1/demo/Credit", &[("authorization", &format!("Bearer {TOKEN}"))]).await;
+        // The head of a text frame of 400,000 bytes, whose mask is zeros.
+        let head = [&[0x81, 0x80 | 127][..], &400_000_u64.to_be_bytes(), &[0; 4]].concat();
+        socket.get_mut().write_all(&[head, vec![b' '; REPLY_BYTES]].concat()).await.unwrap();
+        clients.push((socket, guard));
+        settle().await;
+    }
+    let budget = &node.gate.unsent;
+    assert_eq!((budget.bytes() / REPLY_BYTES, budget.dropped_connections()), (3, 7));
+    assert!(node.gate.inside(crate::limiter::Counted::Socket) <= 3, "a dropped WebSocket is still open");
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_answers_to_pings_do_not_pile_up() {
     const PINGS: usize = 5_000;
     for path in ["/v1/_/streams", "/v1/demo/Watch"] {

@@ -1,0 +1,94 @@
+//! The `location` file, by which a node notices that its data directory is a copy (P44).
+//!
+//! The file describes itself, with values that no copy keeps: its inode number, its creation time, and the hardware id of
+//! the machine. A value that the system does not provide is left out.
+//!
+//! ```text
+//! inode 1835042
+//! created 1799168072118420311
+//! machine 4c4c4544-0051-3410-8052-b4c04f4b4e32
+//! ```
+//!
+//! A new file is written at every start, so that an older one differs even if it is copied over the present one.
+
+use super::{DataDirError, atomic};
+use std::collections::BTreeMap;
+use std::fs::{self, Metadata};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+/// The file's name in the data directory.
+pub const FILE: &str = "location";
+/// Usually only root may read this.
+const MACHINE_ID: &str = "/sys/class/dmi/id/product_uuid";
+
+/// Whether the directory is a copy of the one that was last recorded. Without a record it is not.
+pub fn is_copy(dir: &Path) -> Result<bool, DataDirError> {
+    let path = dir.join(FILE);
+    let unusable = |error| DataDirError::unusable(dir, "reading its location", error);
+    let Some(text) = atomic::read(&path).map_err(unusable)? else { return Ok(false) };
+    let present = describe(&fs::metadata(&path).map_err(unusable)?);
+    let mut recorded = text.lines().filter_map(|line| line.split_once(' '));
+    Ok(recorded.any(|(name, value)| present.get(name).is_some_and(|now| now != value)))
+}
+
+/// Durably records that the directory holds its node's newest data.
+pub fn record(dir: &Path) -> Result<(), DataDirError> {
+    let content = |file: &fs::File| -> io::Result<Vec<u8>> {
+        let lines = describe(&file.metadata()?).into_iter().map(|(name, value)| format!("{name} {value}\n"));
+        Ok(lines.collect::<String>().into_bytes())
+    };
+    atomic::write_with(&dir.join(FILE), content)
+        .map_err(|error| DataDirError::unusable(dir, "recording its location", error))
+}
+
+/// Removes the record, because the directory is about to lose the replicas that it has described.
+pub(super) fn forget(dir: &Path) -> Result<(), DataDirError> {
+    match fs::remove_file(dir.join(FILE)) {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(DataDirError::unusable(dir, "removing its location", error))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn describe(file: &Metadata) -> BTreeMap<&'static str, String> {
+    let created = file.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    let values = [
+        ("inode", Some(file.ino().to_string())),
+        ("created", created.map(|since| since.as_nanos().to_string())),
+        ("machine", fs::read_to_string(MACHINE_ID).ok().map(|id| id.trim().to_string())),
+    ];
+    values.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_differs_until_it_is_recorded_and_a_renamed_directory_does_not() {
+        let root = tempfile::tempdir().unwrap();
+        let [original, copy, renamed] = ["original", "copy", "renamed"].map(|name| root.path().join(name));
+        [&original, &copy].iter().for_each(|dir| fs::create_dir(dir).unwrap());
+        assert!(!is_copy(&original).unwrap(), "a directory of an earlier release has no record");
+        record(&original).unwrap();
+        fs::copy(original.join(FILE), copy.join(FILE)).unwrap();
+        fs::rename(&original, &renamed).unwrap();
+        assert!(!is_copy(&renamed).unwrap() && is_copy(&copy).unwrap());
+        record(&copy).unwrap();
+        assert!(!is_copy(&copy).unwrap());
+    }
+
+    #[test]
+    fn an_old_record_that_is_written_over_the_present_one_differs() {
+        let dir = tempfile::tempdir().unwrap();
+        record(dir.path()).unwrap();
+        let old = fs::read(dir.path().join(FILE)).unwrap();
+        record(dir.path()).unwrap();
+        fs::write(dir.path().join(FILE), old).unwrap();
+        assert!(is_copy(dir.path()).unwrap());
+    }
+}
