@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from harness import PeerTest, apt, conda, fetch, free_port, run, until
+from harness import PeerTest, apt, conda, fetch, free_port, pip, run, until
 
 MAIL = {"from": "Shop", "to": "joe@example.com", "subject": "Your order", "text_body": "It has shipped."}
 PASSWORD = "p@ss/w:rd#42"
@@ -49,7 +49,7 @@ class Plain(PeerTest):
 
     def test_a_mail_arrives_as_it_was_written(self):
         name, subject = 'Jörg "J" <ceo@example.org>, Co', "=?utf-8?q?a?= Grüße " + "x" * 900
-        text, content = ".\n..\r\n.\rMAIL FROM:<a@example.org>\né", bytes(range(256)) * 3500
+        text, content = ".\n..\r\n.\rMAIL FROM:<a@example.org>\né", bytes(range(256)) * 32000
         file = {"name": "Übersicht.bin", "content": base64.b64encode(content).decode()}
         extra = {
             "cc": ["cc@example.com"],
@@ -80,12 +80,13 @@ class Plain(PeerTest):
         self.assertEqual(self.node.send("email/Send", {**MAIL, "subject": "Another"}, key)[0], 422)
         self.assertEqual(self.mailpit.count(), before + 1)
 
-    def test_a_refused_recipient_stops_the_whole_mail(self):
+    def test_a_refused_recipient_holds_up_no_other(self):
         before = self.mailpit.count()
-        error = self.node.error("email/Send", **MAIL, bcc=["ann@example.org"])
-        self.assertEqual((error["code"], error["outcome"]), (502, "ran"))
-        self.assertIn("recipient 2 with 550", error["detail"])
-        self.assertEqual(self.mailpit.count(), before)
+        sent = self.node.call("email/Send", **MAIL, bcc=["ann@example.org"])
+        results = [(it["address"], it["status"]) for it in sent["recipients"]]
+        self.assertEqual(results, [("joe@example.com", "sent"), ("ann@example.org", "failed")])
+        self.assertIn("550", sent["recipients"][1]["detail"])
+        self.assertEqual((sent["status"], self.mailpit.count()), ("sent", before + 1))
 
     def test_user_and_otp_send_through_it(self):
         self.node.call("user/Create", username="ada", email="ada@example.com", password="a long password")
@@ -108,6 +109,38 @@ class Plain(PeerTest):
         node, before = self.start_node("--outbound", "off", settings={"email.smtp_url": self.url}), self.mailpit.count()
         self.assertEqual(node.call("email/Send", **MAIL)["status"], "queued")
         self.assertEqual(self.mailpit.count(), before)
+
+
+class Greylisting(PeerTest):
+    """Uses aiosmtpd, which can delay one recipient of a mail."""
+
+    def test_a_delayed_recipient_gets_the_mail_later_and_nobody_gets_it_twice(self):
+        pip("aiosmtpd", "aiosmtpd==1.4.6")
+        from aiosmtpd.controller import Controller
+
+        answers, received = {"gone": ["550 5.1.1 no"], "slow": ["451 4.7.1 later"]}, []
+
+        class Handler:
+            async def handle_RCPT(self, _server, _session, envelope, address, _options):
+                if refusals := answers.get(address.split("@")[0]):
+                    return refusals.pop()
+                envelope.rcpt_tos.append(address)
+                return "250 OK"
+
+            async def handle_DATA(self, _server, _session, envelope):
+                received.append(envelope.rcpt_tos)
+                return "250 OK"
+
+        server = Controller(Handler(), hostname="127.0.0.1", port=free_port(), server_hostname="localhost")
+        server.start()
+        self.addCleanup(server.stop)
+        node = self.start_node(settings={"email.smtp_url": f"smtp://127.0.0.1:{server.port}"})
+        sent = node.call("email/Send", **MAIL, cc=["gone@example.com", "slow@example.com"])
+        self.assertEqual([it["status"] for it in sent["recipients"]], ["sent", "failed", "queued"])
+        node.kill()
+        node.start()
+        until(lambda: node.call("email/Status", id=sent["id"])["message"]["status"] == "sent", "the retry", 120)
+        self.assertEqual(received, [["joe@example.com"], ["slow@example.com"]])
 
 
 class Encrypted(PeerTest):
@@ -203,6 +236,8 @@ class Faults(PeerTest):
         self.assertEqual(self.send("gone", key="again")["reason"], "recipient_suppressed")
         self.assertEqual([self.send("hangup")["outcome"] for _ in range(2)], ["unknown"] * 2)
         self.assertEqual(self.received.count("hangup"), 1)
+        mixed = self.node.call("email/Send", **{**MAIL, "to": "later@example.com"}, cc=["broken@example.com"])
+        self.assertEqual([it["status"] for it in mixed["recipients"]], ["queued", "unknown"])
 
     def test_a_node_that_is_killed_during_a_send_does_not_send_again(self):
         queued = self.send("silent")

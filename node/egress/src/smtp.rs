@@ -13,7 +13,7 @@ use lettre::transport::smtp::{Error as SmtpError, commands};
 use sdk::fetch::{BAD_ANSWER, BAD_FETCH, ChosenBy, NO_ANSWER, TLS_FAILED};
 use sdk::provider::{PROVIDER_FAILED, PROVIDER_REFUSED, PROVIDER_UNAUTHORIZED};
 use sdk::{Error, Result};
-use service_support_smtp::{Envelope, Failure, Security, Server, SmtpClient};
+use service_support_smtp::{Envelope, Refusal, Security, Server, SmtpClient};
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -37,38 +37,51 @@ const QUIT_TIMEOUT: Duration = Duration::from_millis(500);
 const UNKNOWN_RECIPIENT: [&str; 3] = ["5.1.1", "5.1.6", "5.1.10"];
 
 impl SmtpClient for Client {
-    fn submit(&self, server: Server, mail: Option<Envelope>) -> BoxFuture<'static, Result<(), Failure>> {
+    fn submit(&self, server: Server, mail: Option<Envelope>) -> BoxFuture<'static, Result<Vec<Refusal>>> {
         let client = self.clone();
         Box::pin(async move { submit(&client, &server, mail.as_ref()).await })
     }
 }
 
-async fn submit(client: &Client, server: &Server, mail: Option<&Envelope>) -> Result<(), Failure> {
+async fn submit(client: &Client, server: &Server, mail: Option<&Envelope>) -> Result<Vec<Refusal>> {
     let prepare = async {
         let (stream, permit) = client.dial(&server.host, server.port, ChosenBy::Operator).await?;
         let mut connection = greet(client, server, stream).await?;
         log_in(&mut connection, server).await?;
-        if let Some(mail) = mail {
-            announce(&mut connection, mail).await?;
-        }
-        Ok::<_, Failure>((connection, permit))
+        let refusals = match mail {
+            Some(mail) => announce(&mut connection, mail).await?,
+            None => vec![],
+        };
+        Ok::<_, Error>((connection, refusals, permit))
     };
     let time = if mail.is_some() { PREPARE_TIMEOUT } else { CHECK_TIMEOUT };
     let silent =
         |_| NO_ANSWER.refuse("the SMTP server did not answer in time; port 465 needs smtps:// in email.smtp_url");
-    let (mut connection, _permit) = timeout(time, prepare).await.map_err(silent)??;
-    if let Some(mail) = mail {
-        // lettre ends the last line itself.
-        let content = mail.message.strip_suffix(b"\r\n").unwrap_or(&mail.message);
-        let unconfirmed =
-            || NO_ANSWER.refuse("the SMTP server did not confirm the mail").with_outcome(Outcome::Unknown);
-        let result = timeout(CONTENT_TIMEOUT, connection.message(content)).await.map_err(|_| unconfirmed())?;
-        result
-            .map_err(|error| if error.status().is_some() { refusal("the content", &error) } else { unconfirmed() })?;
+    let (mut connection, mut refusals, _permit) = timeout(time, prepare).await.map_err(silent)??;
+    if let Some(mail) = mail.filter(|mail| refusals.len() < mail.recipients.len())
+        && let Err(error) = send_content(&mut connection, mail).await
+    {
+        // This concerns only those whom the server has accepted.
+        for recipient in &mail.recipients {
+            if refusals.iter().all(|refusal| refusal.recipient != *recipient) {
+                refusals.push(Refusal { recipient: recipient.clone(), error: error.clone(), is_unknown: false });
+            }
+        }
     }
     // Ignore errors, because the result is already known whatever the server answers to `QUIT`.
     let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
-    Ok(())
+    Ok(refusals)
+}
+
+async fn send_content(connection: &mut AsyncSmtpConnection, mail: &Envelope) -> Result<()> {
+    // lettre ends the last line itself.
+    let content = mail.message.strip_suffix(b"\r\n").unwrap_or(&mail.message);
+    let unconfirmed = || NO_ANSWER.refuse("the SMTP server did not confirm the mail").with_outcome(Outcome::Unknown);
+    match timeout(CONTENT_TIMEOUT, connection.message(content)).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(error)) if error.status().is_some() => Err(refusal("the content", &error)),
+        _ => Err(unconfirmed()),
+    }
 }
 
 /// Encrypts the connection as the URL demands, and exchanges greetings.
@@ -113,20 +126,26 @@ async fn log_in(connection: &mut AsyncSmtpConnection, server: &Server) -> Result
     }
 }
 
-/// Sends the SMTP commands that precede the content: `MAIL FROM`, `RCPT TO` for each recipient, and `DATA`.
-async fn announce(connection: &mut AsyncSmtpConnection, mail: &Envelope) -> Result<(), Failure> {
+/// Sends the SMTP commands that precede the content: `MAIL FROM`, `RCPT TO` for each recipient, and `DATA` if the
+/// server has accepted any of them.
+async fn announce(connection: &mut AsyncSmtpConnection, mail: &Envelope) -> Result<Vec<Refusal>> {
     let parse = |address: &str| address.parse::<Address>().map_err(|_| BAD_FETCH.refuse("an address is malformed"));
     let sender = commands::Mail::new(Some(parse(&mail.from)?), vec![]);
     connection.command(sender).await.map_err(|error| refusal("the sender", &error))?;
-    for (index, recipient) in mail.recipients.iter().enumerate() {
-        if let Err(error) = connection.command(commands::Rcpt::new(parse(recipient)?, vec![])).await {
-            let is_unknown = enhanced_code(&error).is_some_and(|code| UNKNOWN_RECIPIENT.contains(&code.as_str()));
-            let error = refusal(&format!("recipient {}", index + 1), &error);
-            return Err(Failure { error, unknown_recipient: is_unknown.then(|| recipient.clone()) });
+    let mut refusals = vec![];
+    for recipient in &mail.recipients {
+        let Err(answer) = connection.command(commands::Rcpt::new(parse(recipient)?, vec![])).await else { continue };
+        let error = refusal("the recipient", &answer);
+        if answer.status().is_none() {
+            return Err(error);
         }
+        let is_unknown = enhanced_code(&answer).is_some_and(|code| UNKNOWN_RECIPIENT.contains(&code.as_str()));
+        refusals.push(Refusal { recipient: recipient.clone(), error, is_unknown });
     }
-    connection.command(commands::Data).await.map_err(|error| refusal("DATA", &error))?;
-    Ok(())
+    if refusals.len() < mail.recipients.len() {
+        connection.command(commands::Data).await.map_err(|error| refusal("DATA", &error))?;
+    }
+    Ok(refusals)
 }
 
 /// Describes a failed step by its status codes alone, because the server's text may quote what was sent.

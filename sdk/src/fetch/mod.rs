@@ -43,7 +43,6 @@ pub const URL_MAX: usize = 2048;
 pub const REDIRECTS_MAX: usize = 3;
 const HEADERS_MAX: usize = 64;
 const HEADER_BYTES_MAX: usize = 16 << 10;
-const BODY_MAX: usize = 8 << 20;
 
 /// Headers that callers may not set, because they control the connection or could smuggle a second request.
 const NOT_THE_CALLERS: &[&str] = &[
@@ -210,8 +209,8 @@ impl Fetch {
                 return Err(format!("headers: {name} is reserved for the node's HTTP client"));
             }
         }
-        if self.body.len() > BODY_MAX {
-            return Err(format!("body: at most {BODY_MAX} bytes"));
+        if self.body.len() > policy.body_max() {
+            return Err(format!("body: at most {} bytes", policy.body_max()));
         }
         if self.timeout > policy.timeout_max() {
             return Err(format!("timeout: at most {:?}", policy.timeout_max()));

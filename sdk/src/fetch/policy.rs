@@ -39,6 +39,14 @@ impl Policy {
         }
     }
 
+    /// A service may send 8 MiB as base64, such as the attachments of a mail.
+    pub(super) fn body_max(self) -> usize {
+        match self {
+            Policy::Service => 16 << 20,
+            Policy::Script => 8 << 20,
+        }
+    }
+
     pub(super) fn timeout_max(self) -> Duration {
         Duration::from_secs(match self {
             Policy::Service => 120,

@@ -4,7 +4,7 @@ use wire::limits::Bound;
 use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { email [BuiltIn]:
-    [Grantable, SpendsMoney] sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
+    [Grantable, SpendsMoney] sensitive body(11 << 20) Handler Send(SendRequest) -> SendResponse;
     [Grantable] Local Parse(ParseRequest) -> ParseResponse;
     [Grantable] Local Validate(ValidateRequest) -> ValidateResponse;
     [Grantable] Query Status(StatusRequest) -> StatusResponse, key id;
@@ -14,7 +14,7 @@ endpoints! { email [BuiltIn]:
     frees Command Unsuppress(UnsuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
     internal sensitive Handler Submit(SubmitRequest) -> SendResponse;
     internal sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
-    internal sensitive Query Screen(ScreenRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
+    internal sensitive Query Screen(ScreenRequest) -> ScreenResponse, key(suppressed, "the account's list");
     internal sensitive Command CountVisitor(CountVisitorRequest) -> CountVisitorResponse,
         key(sign_in_allowance, "the account's allowance");
 }
@@ -35,15 +35,15 @@ pub const BAD_ADDRESS: Reason = Reason::bad_request("bad_address");
 pub const SENDER_NOT_ALLOWED: Reason = Reason::forbidden("sender_not_allowed");
 /// A header has a control character, an attachment's type is malformed, or `unsubscribe_url` cannot be used.
 pub const BAD_HEADER: Reason = Reason::bad_request("bad_header");
-/// The bodies have more than 512 KiB together, or more than 1,000 KiB with the attachments.
+/// The bodies have more than 512 KiB together, or more than 8 MiB with the attachments.
 pub const TOO_LARGE: Reason = Reason::too_large("too_large");
 /// The mail looks like spam, and the operator has turned `email.spam_check` on.
 pub const SPAM: Reason = Reason::bad_request("spam");
 /// The mail could not be checked for spam, and was not sent.
 pub const SPAM_CHECK_FAILED: Reason = Reason::unavailable("spam_check_failed");
-/// The mail server has reported that a recipient does not exist. `Unsuppress` allows mail to it again.
+/// The mail server has reported that none of the recipients exists. `Unsuppress` allows mail to an address again.
 pub const SUPPRESSED: Reason = Reason::conflict("recipient_suppressed");
-/// The provider did not accept the mail, and it will not be tried again.
+/// The provider accepted the mail for no recipient, and it will not be tried again.
 pub const NOT_SENT: Reason = Reason { code: 502, word: "not_sent" };
 /// The provider may have accepted the mail. It will not be sent again under this request id.
 pub const DELIVERY_UNKNOWN: Reason = Reason::timeout("delivery_unknown");
@@ -51,7 +51,7 @@ pub const DELIVERY_UNKNOWN: Reason = Reason::timeout("delivery_unknown");
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 pub(super) const BODIES_BYTES_MAX: usize = 512 << 10;
-pub(super) const MAIL_BYTES_MAX: usize = 1000 << 10;
+pub(super) const MAIL_BYTES_MAX: usize = 8 << 20;
 /// A URL must fit into one line of a header.
 pub(super) const URL_BYTES_MAX: usize = 900;
 /// A greater allowance gives a visitor no greater share.
@@ -69,7 +69,8 @@ api_types! {
     /// Send an email.
     ///
     /// It is sent at most once for each request id. The reply comes when the first attempt has ended, or after 5
-    /// seconds. A provider that is temporarily unavailable is tried again for about 15 hours.
+    /// seconds. A provider that is temporarily unavailable is tried again for about 15 hours. A recipient who is refused
+    /// or delayed holds up no other.
     pub struct SendRequest {
         /// The sender's name, or `Billing <billing@example.com>` with an address that the operator has given to the account.
         #[schemars(transform = FROM.on())]
@@ -95,11 +96,11 @@ api_types! {
         /// Further recipients, which no other recipient sees.
         #[schemars(transform = COPIES.on())]
         pub bcc: Vec<String>,
-        /// The attached files. The files and the bodies may total at most 1,000 KiB.
+        /// The attached files. The files and the bodies may total at most 8 MiB.
         #[schemars(transform = Bound::items(0, 10).on())]
         pub attachments: Vec<Attachment>,
-        /// The URL to which a mail program sends a POST to unsubscribe this recipient (RFC 8058). With it, the mail counts
-        /// towards `email.subscribed_per_hour`, and cannot have `cc` or `bcc`.
+        /// The URL to which a mail program sends a POST to unsubscribe this recipient (RFC 8058). An `http:` URL is only
+        /// opened. With it, the mail counts towards `email.subscribed_per_hour`, and cannot have `cc` or `bcc`.
         #[schemars(transform = Bound::bytes(0, URL_BYTES_MAX).on())]
         pub unsubscribe_url: String,
     }
@@ -121,10 +122,22 @@ api_types! {
     pub struct SendResponse {
         /// The mail's id, which you can pass to `Status`.
         pub id: String,
-        /// `sent` if the provider has the mail, `queued` if it is still being tried, or `stored` if it is in the
-        /// development outbox.
+        /// `queued` if the mail is still being tried for a recipient, `sent` if the provider has it for at least one, or
+        /// `stored` if it is in the development outbox.
         pub status: String,
-        /// The reason why the last attempt failed, if the mail is queued, or else a warning about `from`.
+        /// The reason why a recipient has not got the mail, or else a warning about `from`.
+        pub detail: String,
+        /// The result for each recipient of a mail with copies, once the first attempt has ended.
+        pub recipients: Vec<RecipientStatus>,
+    }
+
+    /// What happened to a mail for one of its recipients.
+    pub struct RecipientStatus {
+        /// The address.
+        pub address: String,
+        /// `queued`, `sent`, `stored`, `failed` or `unknown`.
+        pub status: String,
+        /// The reason why the last attempt failed.
         pub detail: String,
     }
 
@@ -185,6 +198,8 @@ api_types! {
         pub created: Rfc3339,
         /// When the last attempt ended.
         pub updated: Rfc3339,
+        /// The result for each recipient of a mail with copies, once the first attempt has ended.
+        pub recipients: Vec<RecipientStatus>,
     }
 
     /// List the records of the last 30 days, newest first.
@@ -207,7 +222,8 @@ api_types! {
 
     /// Read the mails that were stored instead of sent, as in `commons dev`.
     ///
-    /// The outbox keeps the last 100 mails for a day.
+    /// The outbox keeps the last 100 mails for a day. Of a mail above 1 MiB, it keeps only the names and types of the
+    /// attachments.
     pub struct OutboxRequest {
         /// List only mails to this address. Leave it empty to list all mails.
         #[schemars(transform = ADDRESS.on())]
@@ -273,10 +289,16 @@ api_types! {
         pub address: String,
     }
 
-    /// Fail if one of the addresses is suppressed.
+    /// Find out which addresses are suppressed.
     pub struct ScreenRequest {
         /// The addresses in ASCII.
         #[schemars(transform = Bound::items(0, 51).each(&ADDRESS).on())]
         pub addresses: Vec<String>,
+    }
+
+    /// The result of the check.
+    pub struct ScreenResponse {
+        /// Those of the addresses that are suppressed.
+        pub suppressed: Vec<String>,
     }
 }

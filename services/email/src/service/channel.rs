@@ -16,6 +16,10 @@ impl Channel for Email {
     fn is_bulk(mail: &SendRequest) -> bool {
         !mail.unsubscribe_url.is_empty()
     }
+
+    fn recipients(mail: &SendRequest) -> Vec<String> {
+        recipients(mail).map(String::from).collect()
+    }
 }
 
 /// Returns the addresses of a validated mail's recipients, without their names.

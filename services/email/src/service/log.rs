@@ -4,7 +4,7 @@ use super::address::comparable;
 use super::channel::{Email, recipients};
 use crate::api::*;
 use sdk::prelude::*;
-use service_support_delivery::{BY_TIME, RECORD, Record, outbox};
+use service_support_delivery::{BY_TIME, RECORD, Recipient, Record, outbox};
 
 pub fn status(view: &View, req: StatusRequest) -> Result<StatusResponse> {
     let record = view.get(&RECORD)?.ok_or_else(|| NOT_FOUND.because("no mail of the last 30 days has this id"))?;
@@ -21,6 +21,13 @@ pub async fn stored(cx: Cx, req: OutboxRequest) -> Result<OutboxResponse> {
     Ok(OutboxResponse { mails })
 }
 
-fn delivery(id: &str, Record { to, state, detail, provider_id, created, updated, .. }: Record) -> Delivery {
-    Delivery { id: id.into(), to, status: state.name().into(), detail, provider_id, created, updated }
+fn delivery(id: &str, Record { to, state, detail, provider_id, created, updated, recipients }: Record) -> Delivery {
+    let (status, recipients) = (state.name().into(), statuses(recipients));
+    Delivery { id: id.into(), to, status, detail, provider_id, created, updated, recipients }
+}
+
+pub fn statuses(recipients: Vec<Recipient>) -> Vec<RecipientStatus> {
+    let status =
+        |Recipient { address, state, detail }| RecipientStatus { address, status: state.name().into(), detail };
+    recipients.into_iter().map(status).collect()
 }

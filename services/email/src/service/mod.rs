@@ -11,6 +11,7 @@ mod send;
 mod senders;
 mod sendgrid;
 mod suppression;
+mod transmit;
 mod unsubscribe;
 mod visitors;
 
@@ -53,7 +54,7 @@ pub(super) fn build(fallback: &'static Fallback) -> Service {
         .provider_check(move |cx| provider::check(cx, fallback))
         .table(&suppression::ADDRESSES)
         .table(&visitors::SHARES);
-    let transmit = move |cx, id, mail, attempts| provider::transmit(cx, fallback, id, mail, attempts);
+    let transmit = move |cx, attempt| transmit::transmit(cx, fallback, attempt);
     let service = service_support_delivery::add::<Email, _, _>(service, transmit)
         .handler(move |cx, req: SendRequest| send::send(cx, fallback, req))
         .local(address::parse)
@@ -95,7 +96,7 @@ fn examples(service: Service) -> Service {
     let updated = wire::Rfc3339(5_000_000_000);
     let record = Delivery { id: id(), to: joe(), status: status(), updated, ..Default::default() };
     service
-        .example("Send a mail", mail.clone(), SendResponse { id: id(), status: status(), detail: String::new() })
+        .example("Send a mail", mail.clone(), SendResponse { id: id(), status: status(), ..Default::default() })
         .example(
             "Split a name from its address",
             ParseRequest { address: "Joe Blogs <joe@example.com>".into() },

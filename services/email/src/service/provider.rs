@@ -1,16 +1,13 @@
-//! The choice of the provider, and the handover of a mail to it.
+//! The choice of the provider.
 
-use super::channel::{Email, recipients};
-use super::class::{Class, SIGN_IN_PER_HOUR, is_set};
+use super::class::{SIGN_IN_PER_HOUR, is_set};
 use super::senders::Senders;
-use super::{address, mime, sendgrid, unsubscribe};
-use crate::api::*;
+use super::{address, sendgrid};
 use sdk::fetch::{Host, OUTBOUND_OFF, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
 use service_support_common::hidden;
-use service_support_delivery::{Attempts, Receipt, outbox};
-use service_support_smtp::{Envelope, Failure, Server, Smtp};
+use service_support_smtp::{Envelope, Refusal, Server, Smtp};
 
 pub static PROVIDER: Setting = Setting::choice(
     "email.provider",
@@ -125,50 +122,19 @@ fn default_sender(cx: &Cx, server: &Server) -> String {
     user.or_else(site).unwrap_or_else(|| "noreply@localhost".into())
 }
 
-/// Hands a mail to the provider that is configured now, which may differ from the one at the time of `Send`.
-pub async fn transmit(
-    cx: Cx,
-    fallback: &Fallback,
-    id: String,
-    mail: SendRequest,
-    attempts: Attempts,
-) -> Result<Receipt> {
-    let class = Class::of(&mail, attempts);
-    let headers = unsubscribe::headers(&cx, &mail, class)?;
-    let chosen = choose(&cx, fallback)?;
-    let sender = Senders::load(&cx, chosen.sender())?.choose(&mail.from, class);
-    match chosen {
-        Chosen::Outbox { .. } => outbox::keep::<Email>(&cx, &mail).await,
-        Chosen::SendGrid { account, .. } => sendgrid::send(&cx, account, &sender, headers, &mail).await,
-        Chosen::Smtp { server, .. } => {
-            let message_id = format!("<{id}@{}>", server.client_name);
-            let message = mime::format(cx.node_context(), &sender, &message_id, headers, &mail)?;
-            let envelope =
-                Envelope { from: sender.address, recipients: recipients(&mail).map(String::from).collect(), message };
-            let Err(failure) = submit(&cx, server, Some(envelope)).await else { return Ok(Receipt::sent(&message_id)) };
-            if let Some(address) = failure.unknown_recipient {
-                // Errors are ignored. The next mail to this address would bounce too, and the address would be
-                // suppressed then.
-                let _ = cx.call(SuppressRequest { address }).await;
-            }
-            Err(failure.error)
-        }
-    }
-}
-
 pub async fn check(cx: Cx, fallback: &Fallback) -> Result<String> {
     match choose(&cx, fallback)? {
         Chosen::Outbox { .. } => Ok("mail is stored in the development outbox and is not sent".into()),
         Chosen::SendGrid { account, .. } => sendgrid::check(&cx, account).await,
         Chosen::Smtp { server, from } => {
             let accepted = if server.login.is_some() { "login" } else { "connection" };
-            submit(&cx, server, None).await.map_err(|failure| failure.error)?;
+            submit(&cx, server, None).await?;
             Ok(format!("the SMTP server accepted the {accepted}; mail is sent from {from}"))
         }
     }
 }
 
-async fn submit(cx: &Cx, server: Server, mail: Option<Envelope>) -> Result<(), Failure> {
+pub async fn submit(cx: &Cx, server: Server, mail: Option<Envelope>) -> Result<Vec<Refusal>> {
     let smtp = cx.node_context().resource::<Smtp>();
     smtp.ok_or_else(|| OUTBOUND_OFF.refuse("this node has no SMTP client"))?.0.submit(server, mail).await
 }

@@ -5,7 +5,7 @@ use super::class::Class;
 use super::provider::{self, Fallback};
 use super::screening::refuse_spam;
 use super::senders::Senders;
-use super::{address, unsubscribe};
+use super::{address, log, unsubscribe};
 use crate::api::*;
 use lettre::message::header::ContentType;
 use sdk::prelude::*;
@@ -90,7 +90,7 @@ fn checked(mut mail: SendRequest) -> Result<SendRequest> {
         return Err(TOO_LARGE.because("the bodies have more than 512 KiB"));
     }
     if bodies + mail.attachments.iter().map(|file| file.content.0.len()).sum::<usize>() > MAIL_BYTES_MAX {
-        return Err(TOO_LARGE.because("the bodies and attachments have more than 1,000 KiB"));
+        return Err(TOO_LARGE.because("the bodies and attachments have more than 8 MiB"));
     }
     for (index, file) in mail.attachments.iter_mut().enumerate() {
         check_attachment(&format!("attachments[{index}]"), file)?;
@@ -122,18 +122,24 @@ fn one_line(field: &str, text: &str) -> Result<()> {
 }
 
 async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> Result<Record> {
-    inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
-    Class::of(mail, attempts).spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
-    let to = address::split(&mail.to).1.to_string();
+    let screened = inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
+    let (count, to) = (recipients(mail).count() - screened.suppressed.len(), address::split(&mail.to).1.to_string());
+    if count == 0 {
+        let detail = format!("recipient suppressed: mail to {to} bounced; call email.Unsuppress to allow it");
+        return Err(SUPPRESSED.because(detail));
+    }
+    Class::of(mail, attempts).spend(cx, count as u64).await.map_err(inner::as_own)?;
     delivery::enqueue::<Email>(cx, id, to, mail, attempts).await
 }
 
-fn response(id: String, Record { state, detail, .. }: Record) -> Result<SendResponse> {
+fn response(id: String, Record { state, detail, recipients, .. }: Record) -> Result<SendResponse> {
     match state {
         State::Failed => Err(NOT_SENT.because(format!("Error sending email {id}: {detail}"))),
         State::Unknown => Err(DELIVERY_UNKNOWN
             .because(format!("email {id} may have been sent, and is not sent again: {detail}"))
             .with_outcome(Outcome::Unknown)),
-        State::Queued | State::Sent | State::Stored => Ok(SendResponse { id, status: state.name().into(), detail }),
+        State::Queued | State::Sent | State::Stored => {
+            Ok(SendResponse { id, status: state.name().into(), detail, recipients: log::statuses(recipients) })
+        }
     }
 }

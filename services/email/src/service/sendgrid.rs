@@ -1,6 +1,7 @@
 //! SendGrid's Mail Send API.
 
 use super::address::split;
+use super::channel;
 use super::senders::Sender;
 use super::unsubscribe::Headers;
 use crate::api::*;
@@ -29,8 +30,13 @@ pub async fn send(
     sender: &Sender,
     headers: Headers,
     mail: &SendRequest,
+    recipients: &[String],
 ) -> Result<Receipt> {
     let mut body = body(sender, mail);
+    // SendGrid sends to everybody in the headers, so each recipient gets a mail of their own if some must be left out.
+    if recipients.len() < channel::recipients(mail).count() {
+        body["personalizations"] = recipients.iter().map(|address| json!({"to": [{"email": address}]})).collect();
+    }
     for (name, value) in headers {
         body["headers"][name] = value.into();
     }

@@ -17,12 +17,10 @@ pub fn unsuppress(tx: &mut Tx, req: UnsuppressRequest) -> Result<UnsuppressRespo
     Ok(UnsuppressResponse {})
 }
 
-pub fn screen(view: &View, req: ScreenRequest) -> Result<UnsuppressResponse> {
+pub fn screen(view: &View, req: ScreenRequest) -> Result<ScreenResponse> {
+    let mut suppressed = vec![];
     for address in req.addresses {
-        if view.get_at(&ADDRESSES, &comparable(&address))?.is_some() {
-            let detail = format!("recipient suppressed: mail to {address} bounced; call email.Unsuppress to allow it");
-            return Err(SUPPRESSED.because(detail));
-        }
+        suppressed.extend(view.get_at(&ADDRESSES, &comparable(&address))?.map(|_| address));
     }
-    Ok(UnsuppressResponse {})
+    Ok(ScreenResponse { suppressed })
 }

@@ -44,6 +44,10 @@ pub fn headers(cx: &Cx, mail: &SendRequest, class: Class) -> Result<Headers> {
     Ok(match class {
         Class::SignIn => vec![],
         Class::Transactional => cx.settings().get(&SHARED_URL)?.as_deref().map(link).into_iter().collect(),
+        // RFC 8058 allows the POST only over HTTPS.
+        Class::Subscribed if !mail.unsubscribe_url.to_ascii_lowercase().starts_with("https:") => {
+            vec![link(&mail.unsubscribe_url)]
+        }
         Class::Subscribed => {
             vec![link(&mail.unsubscribe_url), ("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".into())]
         }

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::Outcome;
 
-fn latest(on: &Sandbox) -> Delivery {
+pub fn latest(on: &Sandbox) -> Delivery {
     on.call(MessagesRequest::default()).unwrap().messages.remove(0)
 }
 
-fn wait_for_all_retries(on: &Sandbox) {
+pub fn wait_for_all_retries(on: &Sandbox) {
     (0..12).for_each(|_| on.advance(Duration::from_secs(86_400)));
 }
 
@@ -69,22 +69,25 @@ fn a_mail_is_sent_at_most_once_no_matter_when_its_node_dies() {
 fn the_content_is_encrypted_while_it_waits_and_deleted_afterwards() {
     let (on, smtp) = with_smtp();
     smtp.fail(1, PROVIDER_FAILED.refuse("451"));
-    let file = Attachment::default().name("a".into()).content(Bytes(vec![7; (1000 << 10) - 15]));
+    let file = Attachment::default().name("a".into()).content(Bytes(vec![7; (2 << 20) + 15]));
     let id = on.call(mail().attachments(vec![file])).unwrap().id;
     let rows = on.dump().concat();
     assert!(!rows.contains(&sdk::hex(b"Your order")) && !rows.contains(&sdk::hex(b"It has shipped")));
     on.advance(Duration::from_secs(60));
     assert!(latest(&on).status == "sent" && on.dump().concat().len() < 4000);
+    assert!(smtp.last().message.len() > (2 << 20) / 3 * 4);
     assert!(on.account("other").call(StatusRequest::default().id(id)).unwrap_err().is(&NOT_FOUND));
 }
 
 #[test]
 fn an_address_that_does_not_exist_is_suppressed_for_its_account() {
     let (on, smtp) = with_smtp();
-    smtp.fail(1, Failure { error: PROVIDER_REFUSED.refuse("550"), unknown_recipient: Some(mail().to) });
+    smtp.refuse(&[("joe", 550)]);
     assert!(on.call(mail()).unwrap_err().is(&NOT_SENT));
-    let copied = mail().to("ann@example.com".into()).bcc(vec!["JOE@example.com".into()]);
-    assert!(on.call(copied).unwrap_err().is(&SUPPRESSED));
+    assert!(on.call(mail().to("JOE@example.com".into())).unwrap_err().is(&SUPPRESSED));
+    let copied = on.call(mail().to("ann@example.com".into()).bcc(vec!["JOE@example.com".into()])).unwrap();
+    assert_eq!(smtp.last().recipients, ["ann@example.com"]);
+    assert!(copied.status == "sent" && copied.recipients[1].detail.contains("Unsuppress"), "{copied:?}");
     on.account("other").call(mail()).unwrap();
     on.call(UnsuppressRequest::default().address(" Joe@Example.com".into())).unwrap();
     on.call(mail()).unwrap();

@@ -1,35 +1,49 @@
 mod classes;
 mod delivery;
 mod messages;
+mod recipients;
 mod screening;
 
 use futures::future::BoxFuture;
-use sdk::{Result, Sandbox};
+use sdk::{Error, Result, Sandbox};
 use service_email::internals::provider::Fallback;
 use service_email::internals::with_fallback;
 use service_email::*;
-use service_support_smtp::{Envelope, Failure, Server, Smtp, SmtpClient};
+use service_support_smtp::{Envelope, Refusal, Server, Smtp, SmtpClient};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-/// An SMTP server that records every attempt. It answers with the queued failures first, and then accepts.
+/// An SMTP server that records every attempt. It answers with the queued answers first, and then accepts.
 #[derive(Clone, Default)]
 struct FakeSmtp {
     attempts: Arc<Mutex<Vec<Envelope>>>,
-    failures: Arc<Mutex<VecDeque<Failure>>>,
+    answers: Arc<Mutex<VecDeque<Result<Vec<Refusal>>>>>,
 }
 
 impl SmtpClient for FakeSmtp {
-    fn submit(&self, _: Server, mail: Option<Envelope>) -> BoxFuture<'static, Result<(), Failure>> {
+    fn submit(&self, _: Server, mail: Option<Envelope>) -> BoxFuture<'static, Result<Vec<Refusal>>> {
         self.attempts.lock().unwrap().extend(mail);
-        let failure = self.failures.lock().unwrap().pop_front();
-        Box::pin(async { failure.map_or(Ok(()), Err) })
+        let answer = self.answers.lock().unwrap().pop_front();
+        Box::pin(async { answer.unwrap_or(Ok(vec![])) })
     }
 }
 
 impl FakeSmtp {
-    fn fail(&self, times: usize, failure: impl Into<Failure>) {
-        self.failures.lock().unwrap().extend(vec![failure.into(); times]);
+    fn fail(&self, times: usize, error: Error) {
+        self.answers.lock().unwrap().extend(vec![Err(error); times]);
+    }
+
+    /// Makes one attempt refuse these recipients with these status codes.
+    fn refuse(&self, recipients: &[(&str, u16)]) {
+        let refusal = |(name, code): &(&str, u16)| {
+            let reason = if *code < 500 { sdk::provider::PROVIDER_FAILED } else { sdk::provider::PROVIDER_REFUSED };
+            Refusal {
+                recipient: format!("{name}@example.com"),
+                error: reason.refuse(code.to_string()),
+                is_unknown: *code == 550,
+            }
+        };
+        self.answers.lock().unwrap().push_back(Ok(recipients.iter().map(refusal).collect()));
     }
 
     fn count(&self) -> usize {

@@ -55,7 +55,7 @@ fn validation_errors_are_reported_in_order_of_precedence() {
         (mail().subject("a\nBcc: b@example.com".into()), BAD_HEADER),
         (mail().text_body(String::new()), MISSING_FIELD),
         (mail().text_body(half()).html_body(half()), TOO_LARGE),
-        (mail().attachments(file("a", "", &vec![0; 1000 << 10])), TOO_LARGE),
+        (mail().attachments(file("a", "", &vec![0; 8 << 20])), TOO_LARGE),
         (mail().attachments(file("a\r\nb", "", b"a")), BAD_HEADER),
         (mail().attachments(file("a", "text/plain\r\nA: b", b"a")), BAD_HEADER),
         (mail(), NOT_CONFIGURED),

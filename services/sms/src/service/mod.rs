@@ -42,7 +42,8 @@ fn build(fallback: Option<Provider>) -> Service {
         .allowance(&limits::MESSAGES)
         .provider_check(move |cx| provider::check(cx, fallback))
         .table(&limits::RECENT);
-    let transmit = move |cx, _, message, _| provider::transmit(cx, fallback, message);
+    let transmit =
+        move |cx, attempt: service_support_delivery::Attempt<_>| provider::transmit(cx, fallback, attempt.message);
     let (id, to) = (|| "12056e59-5d56-40f6-aef0-90f0cd25a209".to_string(), || "+447700900123".to_string());
     service_support_delivery::add::<Sms, _, _>(service, transmit)
         .handler(move |cx, req: SendRequest| send::send(cx, fallback, req))

@@ -3,7 +3,8 @@
 //! A message is one entity. A handler gets its id from [`reserve`], which returns the same id to a repeated request.
 //! [`enqueue`] stores the encrypted content and starts a job. The job records that it is about to call the provider,
 //! calls it, and records the result, which deletes the content. If the job is interrupted during that call, the message
-//! ends as [`State::Unknown`] and is never sent again.
+//! ends as [`State::Unknown`] and is never sent again. If the provider delays some recipients, a later attempt is only for
+//! those.
 
 mod bulk;
 mod job;
@@ -12,11 +13,11 @@ mod record;
 mod requests;
 mod rows;
 
-pub use record::{Receipt, Record, State};
+pub use record::{Receipt, Recipient, Record, State};
 pub use rows::{BY_TIME, RECORD};
 
 use futures::future::select;
-use requests::{Enqueue, Lookup, Of, Reserve};
+use requests::{Enqueue, KeepPiece, Lookup, Of, Reserve};
 use sdk::{Bytes, Cx, Result, Service};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,7 +28,7 @@ use std::pin::pin;
 use std::time::Duration;
 use wire::endpoint::encode;
 
-/// The most bytes of an encoded message, which must fit into one row.
+/// The most bytes of an encoded message that one row holds. A larger message is stored in pieces.
 pub const CONTENT_BYTES_MAX: usize = 1 << 20;
 
 /// A service that delivers messages.
@@ -42,6 +43,20 @@ pub trait Channel: Clone + Debug + Default + Send + Sync + 'static {
     fn is_bulk(_message: &Self::Message) -> bool {
         false
     }
+
+    /// Returns the addresses of the recipients, if the provider can answer for each of them separately.
+    fn recipients(_message: &Self::Message) -> Vec<String> {
+        vec![]
+    }
+}
+
+/// One attempt to hand a message to the provider.
+pub struct Attempt<M> {
+    pub id: String,
+    pub message: M,
+    pub attempts: Attempts,
+    /// Those of [`Channel::recipients`] that have no final result yet. No other may get the message.
+    pub recipients: Vec<String>,
 }
 
 /// What happens when the provider certainly did not accept a message, but may do so later.
@@ -56,12 +71,12 @@ pub enum Attempts {
 
 /// Adds the rows and internal endpoints to a service.
 ///
-/// `transmit` gets what [`enqueue`] was given, and hands the message to the provider. Its error must have the outcome
+/// `transmit` hands the message to the provider. Its error must have the outcome
 /// `not_run` only if the provider certainly did not accept the message, and must not quote the message.
 pub fn add<C, F, Fut>(service: Service, transmit: F) -> Service
 where
     C: Channel,
-    F: Fn(Cx, String, C::Message, Attempts) -> Fut + Copy + Send + Sync + 'static,
+    F: Fn(Cx, Attempt<C::Message>) -> Fut + Copy + Send + Sync + 'static,
     Fut: Future<Output = Result<Receipt>> + Send + 'static,
 {
     outbox::add::<C>(rows::add::<C>(service)).job(move |job, request| job::deliver::<C, F, Fut>(job, request, transmit))
@@ -85,7 +100,14 @@ pub async fn enqueue<C: Channel>(
     message: &C::Message,
     attempts: Attempts,
 ) -> Result<Record> {
-    let request = Enqueue { id: id.into(), to, content: Bytes(encode(message)?), attempts };
+    let encoded = encode(message)?;
+    let (first, rest) = encoded.split_at(encoded.len().min(CONTENT_BYTES_MAX));
+    let for_pieces = cx.under(&format!(" pieces {id}"));
+    for (number, piece) in (1..).zip(rest.chunks(CONTENT_BYTES_MAX)) {
+        inner::call(&for_pieces, Of::<C, _>::new(KeepPiece { id: id.into(), number, content: Bytes(piece.into()) }))
+            .await?;
+    }
+    let request = Enqueue { id: id.into(), to, content: Bytes(first.into()), attempts };
     inner::call(&cx.under(&rows::enqueue_id(id)), Of::<C, _>::new(request)).await
 }
 

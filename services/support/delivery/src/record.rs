@@ -41,6 +41,15 @@ api_types! {
         pub provider_id: String,
         pub created: Time,
         pub updated: Time,
+        /// The result for each recipient, once an attempt has ended. It is empty if there is only one.
+        pub recipients: Vec<Recipient>,
+    }
+
+    /// What has happened to a message for one of its recipients.
+    pub struct Recipient {
+        pub address: String,
+        pub state: State,
+        pub detail: String,
     }
 
     /// The result of one attempt.
@@ -48,6 +57,8 @@ api_types! {
         pub state: State,
         pub detail: String,
         pub provider_id: String,
+        /// The results of single recipients. `state` and `detail` apply to those that are not listed.
+        pub recipients: Vec<Recipient>,
     }
 }
 
@@ -56,4 +67,28 @@ impl Receipt {
     pub fn sent(provider_id: &str) -> Receipt {
         Receipt::default().state(State::Sent).provider_id(provider_id.chars().take(256).collect())
     }
+
+    /// Gives each of `addresses` a result, and sums them up. The final results among `earlier` stay.
+    pub(crate) fn completed(self, addresses: &[String], earlier: &[Recipient]) -> Receipt {
+        let result = |address: &String| {
+            let known = finished(earlier).chain(&self.recipients).find(|known| known.address == *address);
+            known.cloned().unwrap_or(Recipient {
+                address: address.clone(),
+                state: self.state,
+                detail: self.detail.clone(),
+            })
+        };
+        let recipients: Vec<Recipient> = addresses.iter().map(result).collect();
+        let with = |state: State| recipients.iter().find(|recipient| recipient.state == state);
+        let states = [State::Queued, State::Sent, State::Stored, State::Unknown, State::Failed];
+        let Some(Recipient { state, .. }) = states.into_iter().find_map(with) else { return self };
+        let failure = [State::Queued, State::Unknown, State::Failed].into_iter().find_map(with);
+        let (state, detail) = (*state, failure.map(|failure| failure.detail.clone()).unwrap_or_default());
+        Receipt { state, detail, recipients: if recipients.len() > 1 { recipients } else { vec![] }, ..self }
+    }
+}
+
+/// Returns the recipients whose result is final.
+pub(crate) fn finished(recipients: &[Recipient]) -> impl Iterator<Item = &Recipient> {
+    recipients.iter().filter(|recipient| recipient.state != State::Queued)
 }

@@ -83,4 +83,8 @@ requests! {
     Command Keep { content: Bytes } -> (), |_| Key::of("outbox");
     /// Reads the outbox, newest first.
     Query Kept {} -> Vec<Bytes>, |_| Key::of("outbox");
+    /// Stores a further piece of a large message, before it is enqueued.
+    Command KeepPiece { id: String, number: u32, content: Bytes } -> (), |request| Key::of(&request.id);
+    /// Reads such a piece.
+    Query LoadPiece { id: String, number: u32 } -> Option<Bytes>, |request| Key::of(&request.id);
 }

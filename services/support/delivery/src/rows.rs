@@ -1,7 +1,7 @@
 //! The rows of a message, and the commands and queries that use them.
 
 use crate::record::{Receipt, Record, State};
-use crate::requests::{Abandon, Deliver, Enqueue, Load, Lookup, Of, Report, Reserve};
+use crate::requests::{Abandon, Deliver, Enqueue, KeepPiece, Load, LoadPiece, Lookup, Of, Report, Reserve};
 use crate::{Channel, job};
 use sdk::prelude::*;
 
@@ -14,17 +14,20 @@ pub static BY_TIME: Index<Record, i64> = Index::new("by_time", |record| Some(rec
 pub static RECORD: Row<Record> = Row::new("record").expiring().index(&BY_TIME);
 /// The encrypted message. It exists only while the message is queued.
 static CONTENT: Row<Bytes> = Row::new("content").large().expiring();
+/// The rest of a large message, from the number 1.
+static PIECES: Table<u32, Bytes> = Table::new("content_pieces").large().expiring();
 
 pub fn add<C: Channel>(service: Service) -> Service {
     service
         .row(&RECORD)
         .row(&CONTENT)
+        .table(&PIECES)
         .command(|tx, _: Of<C, Reserve>| Ok(tx.new_id()))
         .query(|view, _: Of<C, Lookup>| view.get(&RECORD))
         .command(enqueue::<C>)
-        .query(|view, _: Of<C, Load>| {
-            view.get(&CONTENT)?.map(|sealed| view.open(SEAL_LABEL, &sealed).map(Bytes)).transpose()
-        })
+        .query(|view, _: Of<C, Load>| opened(view, view.get(&CONTENT)?))
+        .command(keep_piece::<C>)
+        .query(|view, load: Of<C, LoadPiece>| opened(view, view.get_at(&PIECES, &load.request.number)?))
         .command(|tx, report: Of<C, Report>| record::<C>(tx, report.request.receipt))
         .command(abandon::<C>)
         // A late retry may come after the message's record has expired.
@@ -34,6 +37,18 @@ pub fn add<C: Channel>(service: Service) -> Service {
 /// Returns the request id under which a message is enqueued.
 pub fn enqueue_id(id: &str) -> String {
     format!(" enqueue {id}")
+}
+
+fn opened(view: &View, sealed: Option<Bytes>) -> Result<Option<Bytes>> {
+    sealed.map(|sealed| view.open(SEAL_LABEL, &sealed).map(Bytes)).transpose()
+}
+
+fn keep_piece<C: Channel>(tx: &mut Tx, request: Of<C, KeepPiece>) -> Result<()> {
+    if tx.get(&RECORD)?.is_some() {
+        return Ok(());
+    }
+    let sealed = tx.seal(SEAL_LABEL, &request.request.content.0);
+    tx.put_at_until(&PIECES, &request.request.number, &sealed, tx.now().plus(C::KEPT))
 }
 
 fn enqueue<C: Channel>(tx: &mut Tx, request: Of<C, Enqueue>) -> Result<Record> {
@@ -57,11 +72,20 @@ fn abandon<C: Channel>(tx: &mut Tx, request: Of<C, Abandon>) -> Result<()> {
     record::<C>(tx, Receipt::default().state(State::Unknown).detail(request.request.why))
 }
 
-fn record<C: Channel>(tx: &mut Tx, Receipt { state, detail, provider_id }: Receipt) -> Result<()> {
+fn record<C: Channel>(tx: &mut Tx, receipt: Receipt) -> Result<()> {
     let Some(record) = tx.get(&RECORD)?.filter(|record| record.state == State::Queued) else { return Ok(()) };
+    // The receipt may come late, or from a job that has stopped.
+    let addresses: Vec<String> = record.recipients.iter().map(|recipient| recipient.address.clone()).collect();
+    let Receipt { state, detail, provider_id, recipients } = receipt.completed(&addresses, &record.recipients);
     if state != State::Queued {
         tx.delete(&CONTENT)?;
+        let mut number = 1;
+        while tx.get_at(&PIECES, &number)?.is_some() {
+            tx.delete_at(&PIECES, &number)?;
+            number += 1;
+        }
     }
-    let record = Record { state, detail, provider_id, updated: tx.now(), ..record };
+    let provider_id = if provider_id.is_empty() { record.provider_id.clone() } else { provider_id };
+    let record = Record { state, detail, provider_id, recipients, updated: tx.now(), ..record };
     tx.put_until(&RECORD, &record, record.created.plus(C::KEPT))
 }
