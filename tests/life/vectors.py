@@ -56,6 +56,13 @@ def check_table(shop: Shop, table: str, expected: dict[str, Vector]) -> int:
     return len(expected) - len(scores)
 
 
+def is_rebuilding(shop: Shop, table: str) -> bool:
+    """During a rebuild, a caller's vector could be from either model, so a search with one is refused."""
+    cluster, request = shop.cluster, {"table": f"shop/{table}", "near": [1]}
+    reply = cluster.send_once(cluster.http[cluster.any_node()], "/v1/db/Search", request, shop.account.token, "")
+    return bool(reply.code == 503 and reply.body["reason"] == "model_unavailable")
+
+
 def check(shop: Shop) -> int:
     """Checks the vectors of an idle cluster, and returns how many records wait for theirs."""
     release, states = shop.oracle.live, read_states(shop)
@@ -70,7 +77,11 @@ def check(shop: Shop) -> int:
 
     waiting = 0
     for table, current in texts(shop).items():
-        # A table keeps its model until it notices the operator's new one, and has none before its first vector.
+        if int(states[table]["waiting"]) and is_rebuilding(shop, table):
+            waiting += int(states[table]["waiting"])
+            continue
+        states = read_states(shop)
+        # A table keeps its model until it has the vectors of the new one, and has none before its first vector.
         model = states[table]["model"] or shop.model
         missing = check_table(shop, table, {key: embedding(model, text) for key, text in current.items()})
         is_counted = missing <= int(states[table]["waiting"])

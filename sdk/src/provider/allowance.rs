@@ -34,6 +34,8 @@ pub struct Allowance {
     pub(crate) limit: &'static Setting,
     period: Duration,
     fallback: Option<&'static Setting>,
+    /// The percentage of the limit that is left for other work.
+    reserve: u64,
 }
 
 impl Allowance {
@@ -45,13 +47,18 @@ impl Allowance {
     /// Declares an allowance for each period of this length, such as a minute or an hour.
     pub const fn per(period: Duration, service: &'static str, limit: &'static Setting) -> Allowance {
         assert!(period.as_secs() > 0, "the period must be at least one second");
-        Allowance { service, limit, period, fallback: None }
+        Allowance { service, limit, period, fallback: None, reserve: 0 }
     }
 
     /// Takes the limit from `fallback` while the allowance's own setting is not set. The counts stay separate.
     #[doc(hidden)]
     pub const fn or(self, fallback: &'static Setting) -> Allowance {
         Allowance { fallback: Some(fallback), ..self }
+    }
+
+    /// Returns the same allowance for work that nobody waits for, which leaves a percentage of the limit to other calls.
+    pub const fn leaving(self, percent: u64) -> Allowance {
+        Allowance { reserve: percent, ..self }
     }
 
     /// Returns the limit that applies now.
@@ -84,14 +91,18 @@ impl Allowance {
     async fn send(&self, cx: &Cx, request: SpendRequest) -> Result<()> {
         let (limit, visitor) = (self.limit(cx)?, cx.visitor().as_deref().map(String::from));
         let (setting, seconds) = (self.limit.key, self.period.as_secs());
-        let request = SpendRequest { setting: setting.into(), seconds, limit, visitor, ..request };
+        let reserved = limit.saturating_mul(self.reserve) / 100;
+        let request = SpendRequest { setting: setting.into(), seconds, limit: limit - reserved, visitor, ..request };
         // Use a separate request id. A handler's calls are identified by their order (P12), and this call is skipped on
         // a cache hit, which would change that order.
         let cx = cx.under(&format!(" allowance {}", crate::hex(&cx.node_context().random::<16>())));
         match cx.call_as(endpoint(self.service), request).await {
             Ok(SpendResponse::Counted) => Ok(()),
             Ok(SpendResponse::AboveLimit { wait_ms }) => {
-                let detail = format!("this account has reached its limit of {limit}, which {setting} sets");
+                let detail = match reserved {
+                    0 => format!("this account has reached its limit of {limit}, which {setting} sets"),
+                    _ => format!("background work leaves the last {reserved} of the {limit} that {setting} sets"),
+                };
                 Err(ALLOWANCE_USED.refuse(detail).retry_after_ms(wait_ms))
             }
             Ok(SpendResponse::AboveShare { wait_ms }) => {

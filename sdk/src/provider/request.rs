@@ -36,6 +36,7 @@ pub struct ProviderRequest {
     pub(super) is_per_account: bool,
     pub(super) cost: Option<(&'static Allowance, u64)>,
     pub(super) resource: Option<String>,
+    pub(super) may_fail_on_input: bool,
     pub(super) explain: Option<Arc<Explain>>,
 }
 
@@ -72,6 +73,7 @@ impl ProviderRequest {
             is_per_account: false,
             cost: None,
             resource: None,
+            may_fail_on_input: false,
             explain: None,
         }
     }
@@ -176,6 +178,12 @@ impl ProviderRequest {
     /// own circuit breaker, and a 429 pauses only the requests for it. The provider's rate limit stays shared.
     pub fn resource(self, name: impl Into<String>) -> ProviderRequest {
         ProviderRequest { resource: Some(name.into()), ..self }
+    }
+
+    /// Says that the server answers some inputs with status 500 or an unusable reply. Such an answer then does not count
+    /// towards the circuit breaker, so that one caller cannot lock out the others.
+    pub fn may_fail_on_input(self) -> ProviderRequest {
+        ProviderRequest { may_fail_on_input: true, ..self }
     }
 
     /// Lets `explain` replace the error for a status that is not accepted. It gets that error and the response with the

@@ -12,6 +12,7 @@ use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use std::future::poll_fn;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -31,6 +32,8 @@ struct Call<'a> {
     prepared: Prepared,
     providers: Arc<Providers>,
     unchecked: Mutex<Option<Unchecked>>,
+    /// Whether the server itself has answered the last attempt, and not a gateway before it.
+    is_answered: AtomicBool,
 }
 
 /// A reply that waits for [`Call::poll`] to try the caller's decoder on it.
@@ -89,7 +92,7 @@ impl<'a> Call<'a> {
     fn new(cx: &'a Cx, request: &'a ProviderRequest) -> Result<Call<'a>> {
         let prepared = request.prepare(&cx.settings())?;
         let providers = cx.node_context().resources().get_or_default();
-        Ok(Call { cx, request, prepared, providers, unchecked: Mutex::default() })
+        Ok(Call { cx, request, prepared, providers, unchecked: Mutex::default(), is_answered: AtomicBool::default() })
     }
 
     fn name(&self) -> &'static str {
@@ -221,6 +224,8 @@ impl<'a> Call<'a> {
                 stats.requests += 1;
                 stats.time += started.until(node.now());
             });
+            let is_answered = result.as_ref().is_ok_and(|reply| !(502..=504).contains(&reply.head.status));
+            self.is_answered.store(is_answered, Ordering::Relaxed);
             let (error, least_wait) = match result {
                 Ok(reply) if reply.head.is_success() || self.request.accepted.contains(&reply.head.status) => {
                     return Ok(reply);
@@ -282,7 +287,10 @@ impl<'a> Call<'a> {
 
     fn record(&self, error: Option<&Error>) {
         let now = self.cx.node_context().now();
-        self.health(|health| health.record(error, now));
+        let is_answered = self.is_answered.load(Ordering::Relaxed);
+        if !(self.request.may_fail_on_input && is_answered && error.is_some_and(|error| error.is(&PROVIDER_FAILED))) {
+            self.health(|health| health.record(error, now));
+        }
         if error.is_some_and(is_failure) {
             self.providers.count(self.name(), |stats| stats.failures += 1);
         }

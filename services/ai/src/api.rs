@@ -19,7 +19,7 @@ endpoints! { ai
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
 /// A role is unknown, or a message has a field that its role cannot have.
 pub const BAD_ROLE: Reason = Reason::bad_request("bad_role");
-/// A tool, `tool_choice` or `response_format` is malformed.
+/// A tool, `tool_choice`, `response_format` or `purpose` is malformed.
 pub const BAD_OPTION: Reason = Reason::bad_request("bad_option");
 /// A picture cannot be read, or is not PNG, JPEG, GIF or WebP.
 pub const BAD_IMAGE: Reason = Reason::bad_request("bad_image");
@@ -279,6 +279,12 @@ api_types! {
         /// The model. The default is the operator's.
         #[schemars(transform = MODEL.on())]
         pub model: String,
+        /// `query` for questions, or `passage` for the texts that they should find. Each text then gets the prefix
+        /// that the model needs. Leave it empty to send the texts as they are.
+        #[schemars(transform = Bound::bytes(0, 16).on())]
+        pub purpose: String,
+        /// Whether nobody waits for the result. Such a call leaves a quarter of the day's tokens to the others.
+        pub background: bool,
     }
 
     /// The vectors.
@@ -293,6 +299,10 @@ api_types! {
         pub updated: Rfc3339,
         /// The model that was asked. The vectors of different models cannot be compared.
         pub model: String,
+        /// What is put before a `query`, if the request has a `purpose`.
+        pub query_prefix: String,
+        /// What is put before a `passage`, if the request has a `purpose`.
+        pub passage_prefix: String,
     }
 
     /// Check a text for harmful content. The result is cached for 10 minutes.

@@ -1,5 +1,6 @@
-//! Records with `vector.from` are written, changed and deleted while nodes are lost and a slow model sometimes fails.
-//! In the end no record waits, each has the vector of its latest text, and no deleted record has one.
+//! Records with `vector.from` are written, changed and deleted while nodes are lost and a slow model sometimes fails
+//! or is replaced. In the end no record waits, each has one model's vector of its latest text, and no deleted record has
+//! one.
 
 use super::transactions::typed;
 use super::{must_succeed, violation};
@@ -13,6 +14,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 const RECORDS: u64 = 8;
+/// The models take turns at this interval. Their vectors point in opposite directions.
+const MODEL_NS: i64 = 7_000_000_000;
+const MODELS: [&str; 2] = ["first", "second"];
 
 /// Returns `db`, `event`, and a fake model in place of `ai`.
 pub fn services() -> Vec<Service> {
@@ -26,13 +30,14 @@ async fn embed(cx: Cx, request: EmbedRequest) -> sdk::Result<EmbedResponse> {
     if roll < 16 {
         return Err(PROVIDER_FAILED.refuse("the model is down"));
     }
-    let vectors = request.texts.iter().map(|text| vector_of(text.trim().parse().unwrap_or_default())).collect();
-    Ok(EmbedResponse::default().vectors(vectors).model("fake".into()))
+    let model = MODELS[(cx.node_context().now().0 / MODEL_NS % 2) as usize];
+    let vectors = request.texts.iter().map(|text| vector_of(text.trim().parse().unwrap_or_default(), model)).collect();
+    Ok(EmbedResponse::default().vectors(vectors).model(model.into()))
 }
 
 /// Returns a vector whose cosine with that of any other number is at most 0.875.
-fn vector_of(number: u16) -> Vec<f64> {
-    (0..u16::BITS).map(|bit| if (number >> bit) & 1 == 1 { 1.0 } else { -1.0 }).collect()
+fn vector_of(number: u16, model: &str) -> Vec<f64> {
+    (0..u16::BITS).map(|bit| if ((number >> bit) & 1 == 1) == (model == MODELS[0]) { 1.0 } else { -1.0 }).collect()
 }
 
 pub async fn run(run: Run) -> Result<(), String> {
@@ -62,7 +67,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         };
         // A failure that the next call does not repeat counts as a refusal, and is retried after a minute.
         match status.waiting + status.refused {
-            0 if status.count == latest.len() as i64 => return check_searches(&client, &latest).await,
+            0 if status.count == latest.len() as i64 => return check_searches(&client, &latest, &status.model).await,
             0 => return violation(format!("the records are {latest:?}, but their vectors are {status:?}")),
             // The job may be due a day later.
             _ if run.leapt() => return Ok(()),
@@ -71,9 +76,9 @@ pub async fn run(run: Run) -> Result<(), String> {
     }
 }
 
-async fn check_searches(client: &Client, latest: &BTreeMap<String, u16>) -> Result<(), String> {
+async fn check_searches(client: &Client, latest: &BTreeMap<String, u16>, model: &str) -> Result<(), String> {
     for (id, number) in latest {
-        let request = typed::<SearchRequest>(json!({"table": "desk/passages", "near": vector_of(*number)}));
+        let request = typed::<SearchRequest>(json!({"table": "desk/passages", "near": vector_of(*number, model)}));
         let found = must_succeed("a search", client.call(request).await)?;
         let nearest = found.records.first().and_then(|record| record.0.get("id")?.as_str());
         if found.records.len() != latest.len() || nearest != Some(id.as_str()) || found.scores[0] < 0.99 {

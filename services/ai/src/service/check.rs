@@ -40,7 +40,7 @@ pub async fn check(cx: Cx) -> Result<String> {
         }
         let model = settings.require(&EMBEDDING_MODEL)?;
         if !is_listed(&listed, &model) {
-            let tried = succeeds(&cx, tools::embedding_request(&cx, &model, &["Hi".into()], 0)?).await;
+            let tried = succeeds(&cx, tools::embedding_request(&cx, &model, &["Hi".into()])?).await;
             detail += &unlisted(&EMBEDDING_MODEL, &model, &listed, tried)?;
         }
     }

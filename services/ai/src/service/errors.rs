@@ -10,6 +10,7 @@ const REASON_CHARS_MAX: usize = 400;
 const REMOVED: &str = "[removed]";
 /// A word that shares this many consecutive characters with a key is removed, because servers quote parts of keys.
 const KEY_PART_CHARS: usize = 8;
+const TOO_LONG_SIGNS: [&str; 4] = ["context_length", "context length", "context_size", "too large to process"];
 
 /// Makes the error for an unsuccessful HTTP response more specific. `feature` names what was requested.
 pub fn explain(feature: &str, keys: &[String], error: Error, response: &Fetched) -> Error {
@@ -21,7 +22,8 @@ pub fn explain(feature: &str, keys: &[String], error: Error, response: &Fetched)
     let error = match response.status {
         // The server's message about a rejected API key is not passed on, because it concerns only the operator.
         401 | 407 => return error,
-        400 | 413 | 422 if says(&["context_length", "context length", "context_size"]) => {
+        // llama.cpp gives status 500 to an input that exceeds its batch size.
+        400 | 413 | 422 | 500 if says(&TOO_LONG_SIGNS) => {
             TOO_LONG.because("the text does not fit into the model's context")
         }
         400 | 404 | 501 if is_unknown_model => {

@@ -5,6 +5,7 @@ mod check;
 mod dialect;
 mod errors;
 mod pictures;
+mod prefixes;
 mod prompt;
 mod provider;
 mod said;
@@ -23,6 +24,8 @@ pub fn service() -> Service {
         .provider(&provider::EMBEDDING_SERVER)
         .setting(&provider::MODEL)
         .setting(&provider::EMBEDDING_MODEL)
+        .setting(&prefixes::QUERY_PREFIX)
+        .setting(&prefixes::PASSAGE_PREFIX)
         .setting(&provider::MODERATION_MODEL)
         .setting(&provider::IMAGE_MODEL)
         .setting(&provider::ALLOWED_MODELS)
@@ -41,7 +44,7 @@ pub fn service() -> Service {
         .refuses::<StreamRequest>(&[MISSING_FIELD, BAD_ROLE, BAD_OPTION, BAD_IMAGE, TOO_LONG, UNKNOWN_MODEL])
         .refuses::<CompleteRequest>(&[MISSING_FIELD, TOO_LONG, UNKNOWN_MODEL])
         .refuses::<EditRequest>(&[MISSING_FIELD, TOO_LONG, UNKNOWN_MODEL])
-        .refuses::<EmbedRequest>(&[MISSING_FIELD, TOO_LONG, UNKNOWN_MODEL]);
+        .refuses::<EmbedRequest>(&[MISSING_FIELD, BAD_OPTION, TOO_LONG, UNKNOWN_MODEL]);
     other_examples(chat_examples(service))
 }
 

@@ -49,6 +49,7 @@ pub static SERVER: Provider =
 pub static EMBEDDING_SERVER: Provider =
     Provider::new(NAME, &EMBEDDING_API).optional_auth(Auth::Bearer(&EMBEDDING_KEY)).timeout(Duration::from_secs(60));
 pub static TOKENS: Allowance = Allowance::daily("ai", &TOKENS_PER_DAY);
+pub static BACKGROUND_TOKENS: Allowance = TOKENS.leaving(25);
 pub static IMAGES: Allowance = Allowance::daily("ai", &IMAGES_PER_DAY);
 
 /// Returns the model server, or an error if the server is OpenAI's and no API key is set. A prompt must not leave the
@@ -89,7 +90,7 @@ pub fn keys(cx: &Cx) -> Result<Vec<String>> {
 /// Adds the server's own explanation to any error of `request`. `feature` names what is requested.
 pub fn explained(cx: &Cx, feature: &'static str, request: ProviderRequest) -> Result<ProviderRequest> {
     let keys = keys(cx)?;
-    Ok(request.explain(move |error, response| errors::explain(feature, &keys, error, response)))
+    Ok(request.may_fail_on_input().explain(move |error, response| errors::explain(feature, &keys, error, response)))
 }
 
 /// Sends a request and converts its JSON reply.

@@ -1,7 +1,7 @@
 //! The endpoints for embeddings, moderation and pictures.
 
-use super::provider::{self, CACHED_FOR, EMBEDDING_SERVER, IMAGES, TOKENS};
-use super::said;
+use super::provider::{self, BACKGROUND_TOKENS, CACHED_FOR, EMBEDDING_SERVER, IMAGES, TOKENS};
+use super::{prefixes, said};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::provider::{PROVIDER_FAILED, ProviderRequest};
@@ -26,13 +26,21 @@ pub async fn embed(cx: Cx, req: EmbedRequest) -> Result<EmbedResponse> {
     if let Some(index) = req.texts.iter().position(|text| text.trim().is_empty()) {
         return Err(MISSING_FIELD.because(format!("texts[{index}] is blank")));
     }
-    let bytes = req.texts.iter().map(String::len).sum();
-    if bytes > TEXT_BYTES_MAX {
+    if req.texts.iter().map(String::len).sum::<usize>() > TEXT_BYTES_MAX {
         return Err(TOO_LONG.because("the texts have more than 256 KiB"));
     }
     let model = provider::model(&cx, &req.model, &provider::EMBEDDING_MODEL)?;
-    let estimated = provider::estimate(bytes);
-    let request = embedding_request(&cx, &model, &req.texts, estimated)?;
+    let [query_prefix, passage_prefix] =
+        if req.purpose.is_empty() { Default::default() } else { prefixes::of(&cx, &model)? };
+    let prefix = match req.purpose.as_str() {
+        "" | "query" => &query_prefix,
+        "passage" => &passage_prefix,
+        _ => return Err(BAD_OPTION.because("purpose: must be query, passage or empty")),
+    };
+    let texts: Vec<String> = req.texts.iter().map(|text| format!("{prefix}{text}")).collect();
+    let estimated = provider::estimate(texts.iter().map(String::len).sum());
+    let allowance = if req.background { &BACKGROUND_TOKENS } else { &TOKENS };
+    let request = embedding_request(&cx, &model, &texts)?.costs(allowance, estimated);
     let in_order = |Embeddings { mut data, usage }| {
         if data.len() != req.texts.len() || data.iter().any(|item| item.embedding.is_empty()) {
             return Err(PROVIDER_FAILED.refuse("the model server did not return one vector for each text"));
@@ -43,13 +51,21 @@ pub async fn embed(cx: Cx, req: EmbedRequest) -> Result<EmbedResponse> {
     let reply = provider::call(&cx, request, in_order).await?;
     let (vectors, usage) = reply.value;
     provider::settle(&cx, estimated, usage.as_ref(), 0).await;
-    Ok(EmbedResponse { vectors, usage, source: reply.source.into(), updated: reply.updated, model })
+    Ok(EmbedResponse {
+        vectors,
+        usage,
+        source: reply.source.into(),
+        updated: reply.updated,
+        model,
+        query_prefix,
+        passage_prefix,
+    })
 }
 
-pub fn embedding_request(cx: &Cx, model: &str, texts: &[String], tokens: u64) -> Result<ProviderRequest> {
+pub fn embedding_request(cx: &Cx, model: &str, texts: &[String]) -> Result<ProviderRequest> {
     let server = if EMBEDDING_SERVER.is_configured(cx)? { &EMBEDDING_SERVER } else { provider::server(cx)? };
     let request = server.post("/embeddings").json_body(&json!({"model": model, "input": texts})).resource(model);
-    provider::explained(cx, "embeddings", request.safe().max_body(RESPONSE_BYTES_MAX).costs(&TOKENS, tokens))
+    provider::explained(cx, "embeddings", request.safe().max_body(RESPONSE_BYTES_MAX))
 }
 
 pub async fn moderate(cx: Cx, req: ModerateRequest) -> Result<ModerateResponse> {

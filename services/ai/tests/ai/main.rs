@@ -1,4 +1,5 @@
 mod conversations;
+mod embeddings;
 mod servers;
 
 use futures::StreamExt;

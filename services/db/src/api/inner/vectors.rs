@@ -4,9 +4,12 @@ use super::*;
 
 /// The most texts that are embedded together.
 pub const TEXTS_MAX: usize = 32;
+/// The most parts into which a text is split. Their vectors must fit into one row.
+pub const PARTS_MAX: usize = 64;
 pub const PROBLEM_BYTES_MAX: usize = 1024;
 
 const VECTOR: Bound = Bound::bytes(0, 4 * DIMENSIONS_MAX);
+const VECTORS: Bound = Bound::bytes(0, 4 * DIMENSIONS_MAX * PARTS_MAX);
 const DIMENSIONS: Bound = Bound::range(0, DIMENSIONS_MAX as i64);
 const MODEL: Bound = Bound::bytes(0, 4096);
 const PROBLEM: Bound = Bound::bytes(0, PROBLEM_BYTES_MAX);
@@ -22,9 +25,24 @@ api_types! {
         /// The vector, as 32-bit floats. If it is empty, the request only asks whether a text should be embedded.
         #[schemars(transform = VECTOR.on())]
         pub vector: Bytes,
-        /// The model that has made the vector, or empty if the caller has given it.
+        /// The model that has made the vector, unless the caller has given it.
+        pub model: Option<Model>,
+    }
+
+    /// A model, as it is used. Only the vectors of equal models can be compared.
+    pub struct Model {
+        /// Its name.
         #[schemars(transform = MODEL.on())]
-        pub model: String,
+        pub name: String,
+        /// The dimensions of its vectors.
+        #[schemars(transform = DIMENSIONS.on())]
+        pub dimensions: i32,
+        /// What is put before a question.
+        #[schemars(transform = MODEL.on())]
+        pub query_prefix: String,
+        /// What is put before a passage.
+        #[schemars(transform = MODEL.on())]
+        pub passage_prefix: String,
     }
 
     /// The nearest records, the best first.
@@ -45,8 +63,10 @@ api_types! {
         pub needs_vector: bool,
         /// In that case, the limits on end users' searches by text.
         pub limits: Vec<String>,
-        /// Whether nothing was compared, because the stored vectors are from another model.
-        pub has_other_model: bool,
+        /// The model of the stored vectors, if nothing was compared because the request has no vector of it.
+        pub other_model: Option<Model>,
+        /// Whether the table has yet to learn of the request's model.
+        pub is_new_model: bool,
     }
 
     /// The timer that continues the work on a table's vectors.
@@ -91,12 +111,8 @@ api_types! {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
         pub table: String,
-        /// The model that has answered.
-        #[schemars(transform = MODEL.on())]
-        pub model: String,
-        /// The dimensions of its vectors, or 0 if it has returned none.
-        #[schemars(transform = DIMENSIONS.on())]
-        pub dimensions: i32,
+        /// The model that has answered, unless it has returned no vector.
+        pub model: Option<Model>,
         /// The result for each text.
         #[schemars(transform = RESULTS.on())]
         pub results: Vec<Embedded>,
@@ -113,8 +129,8 @@ api_types! {
         /// The digest of the text.
         #[schemars(transform = KEY.on())]
         pub digest: Bytes,
-        /// The vector, as 32-bit floats.
-        #[schemars(transform = VECTOR.on())]
+        /// The vectors of the text's parts, one after another, as 32-bit floats.
+        #[schemars(transform = VECTORS.on())]
         pub values: Bytes,
         /// Why there is no vector, or empty.
         #[schemars(transform = PROBLEM.on())]

@@ -20,50 +20,58 @@ pub fn pack(tx: &mut Tx, state: &mut State) -> Result<bool> {
         if state.count as usize <= EXACT_MAX.get() {
             return Ok(false);
         }
-        let centre = mean(tx)?;
+        let centre = mean(tx, state.dimensions)?;
         tx.put(&CENTRE, &values::to_bytes(&centre))?;
         state.has_centre = true;
     }
-    let positions = tx.scan(&UNPACKED).take(PACKED_AT_ONCE.get())?;
     let centre = values::from_bytes(&tx.get_or_default(&CENTRE)?);
-    for (position, ()) in &positions {
-        let vector = tx.get_at(&VECTORS, position)?.map(|stored| values::from_bytes(&stored.values));
-        let code = vector.map(|vector| codes::encode(*position, &vector, &centre));
-        replace(tx, *position, code.as_deref(), codes::length(&centre))?;
-        tx.delete_at(&UNPACKED, position)?;
+    let mut packed = 0;
+    for (position, ()) in tx.scan(&UNPACKED).take(PACKED_AT_ONCE.get())? {
+        let numbers = tx.get_at(&VECTORS, &position)?.map_or(vec![], |stored| values::from_bytes(&stored.values));
+        let own: Vec<_> = numbers.chunks(state.dimensions).map(|one| codes::encode(position, one, &centre)).collect();
+        replace(tx, position, &own.concat(), codes::length(&centre))?;
+        tx.delete_at(&UNPACKED, &position)?;
+        packed += own.len().max(1);
+        if packed >= PACKED_AT_ONCE.get() {
+            return Ok(true);
+        }
     }
-    Ok(positions.len() == PACKED_AT_ONCE.get())
+    Ok(false)
 }
 
 /// Returns the mean of the first vectors. If later ones lie elsewhere, their bounds are wider, but they still hold.
-fn mean(rows: &impl Read) -> Result<Vec<f32>> {
+fn mean(rows: &impl Read, dimensions: usize) -> Result<Vec<f32>> {
     let first = rows.scan(&VECTORS).take(EXACT_MAX.get())?;
     let mut mean = vec![];
     for (_, stored) in &first {
-        let rotated = codes::rotated(&values::from_bytes(&stored.values));
+        let rotated = codes::rotated(&values::from_bytes(&stored.values)[..dimensions]);
         mean.resize(rotated.len(), 0.0);
         mean.iter_mut().zip(rotated).for_each(|(sum, number)| *sum += number / first.len() as f32);
     }
     Ok(mean)
 }
 
-fn replace(tx: &mut Tx, position: i64, code: Option<&[u8]>, code_bytes: usize) -> Result<()> {
-    let (key, block) = tx.scan(&CODES).before(&(position + 1)).backwards().first()?.unwrap_or_default();
+/// Replaces the codes of a record. They stay together in one block.
+fn replace(tx: &mut Tx, position: i64, own: &[u8], code_bytes: usize) -> Result<()> {
+    let (first_key, block) = tx.scan(&CODES).before(&(position + 1)).backwards().first()?.unwrap_or_default();
     let mut all: Vec<&[u8]> = block.0.chunks(code_bytes).filter(|old| codes::position(old) != position).collect();
-    if let Some(code) = code {
-        all.insert(all.partition_point(|other| codes::position(other) < position), code);
-    }
+    let at = all.partition_point(|other| codes::position(other) < position);
+    all.splice(at..at, own.chunks(code_bytes));
     if all.is_empty() {
-        return tx.delete_at(&CODES, &key);
+        return tx.delete_at(&CODES, &first_key);
     }
-    for (at, part) in all.chunks((BLOCK_BYTES.get() / code_bytes).max(1)).enumerate() {
-        let key = if at == 0 { key } else { codes::position(part[0]) };
-        tx.put_at(&CODES, &key, &Bytes(part.concat()))?;
+    let (mut key, mut block) = (first_key, vec![]);
+    for record in all.chunk_by(|one, other| codes::position(one) == codes::position(other)) {
+        if !block.is_empty() && block.len() + record.len() * code_bytes > BLOCK_BYTES.get() {
+            tx.put_at(&CODES, &key, &Bytes(std::mem::take(&mut block)))?;
+            key = codes::position(record[0]);
+        }
+        block.extend(record.concat());
     }
-    Ok(())
+    tx.put_at(&CODES, &key, &Bytes(block))
 }
 
-/// Returns a bound and a position for every vector of the table, or only for the `listed` positions, which must ascend.
+/// Returns a bound and a position for every record with a vector, or only for the `listed` positions, which must ascend.
 /// Some of the positions may have lost their vector.
 pub fn bounds(rows: &impl Read, state: &State, vector: &[f32], listed: Option<&[i64]>) -> Result<Vec<(Bound, i64)>> {
     let is_listed = |position: &i64| listed.is_none_or(|listed| listed.binary_search(position).is_ok());
@@ -88,6 +96,11 @@ pub fn bounds(rows: &impl Read, state: &State, vector: &[f32], listed: Option<&[
             }
         }
     }
+    bounds.dedup_by(|(bound, position), (best, earlier)| {
+        let is_same_record = position == earlier;
+        *best = if is_same_record { *bound.max(best) } else { *best };
+        is_same_record
+    });
     let packed = bounds.len();
     let unpacked = rows.scan(&UNPACKED).take(usize::MAX)?.into_iter().map(|(position, ())| position);
     for position in unpacked.filter(is_listed) {

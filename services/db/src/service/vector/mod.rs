@@ -2,10 +2,13 @@
 //!
 //! A vector is stored beside its record, under the record's *position*, which is its `created` version. It is either
 //! *given*, by the write of a field, or *embedded*, by a model from the text of a field. A given vector is the only
-//! copy of that field. A search chooses its candidates by their [`codes`], which are stored in [`blocks`].
+//! copy of that field. A long text has a vector for each of its [`parts`], and its best one counts. A search chooses its
+//! candidates by their [`codes`], which are stored in [`blocks`].
 
 pub mod blocks;
 pub mod codes;
+pub mod models;
+pub mod parts;
 pub mod values;
 
 use super::record::stored;
@@ -15,7 +18,7 @@ use std::time::Duration;
 
 /// This row exists if the table declares a vector, or still has given ones.
 pub static STATE: Row<State> = Row::new("vector_state");
-pub static VECTORS: Table<i64, Stored> = Table::new("vectors");
+pub static VECTORS: Table<i64, Stored> = Table::new("vectors").large();
 /// The records that should have a vector and do not.
 pub static WAITING: Table<i64, Waiting> = Table::new("vectors_waiting").index(&BY_DUE).index(&REFUSED);
 pub static BY_DUE: Index<Waiting, i64> = Index::new("vectors_due", |waiting| waiting.due.map(|due| due.0));
@@ -64,6 +67,7 @@ pub struct State {
 pub struct Stored {
     /// The digest of the text that was embedded. It is empty for a given vector.
     pub digest: Bytes,
+    /// One vector, or one for each part of the text.
     pub values: Bytes,
 }
 
@@ -141,14 +145,22 @@ impl State {
 
     /// Deletes all vectors, and forgets the records that wait.
     pub fn clear(&mut self, tx: &mut Tx) -> Result<()> {
-        tx.delete_table(&VECTORS);
+        self.clear_waiting(tx);
+        models::end_rebuild(tx)?;
+        self.clear_searched(tx)
+    }
+
+    fn clear_waiting(&mut self, tx: &mut Tx) {
         tx.delete_table(&WAITING);
+        (self.waiting, self.refused, self.pass, self.pause) = (0, 0, None, None);
+    }
+
+    /// Deletes the vectors that searches compare.
+    fn clear_searched(&mut self, tx: &mut Tx) -> Result<()> {
+        tx.delete_table(&VECTORS);
         tx.delete_table(&CODES);
         tx.delete_table(&UNPACKED);
-        (self.count, self.waiting, self.refused) = (0, 0, 0);
-        self.has_centre = false;
-        self.pass = None;
-        self.pause = None;
+        (self.count, self.has_centre) = (0, false);
         tx.delete(&CENTRE)
     }
 
@@ -173,6 +185,9 @@ pub fn change(tx: &mut Tx, apply: impl FnOnce(&mut Tx, &mut State) -> Result<()>
 pub fn forget(tx: &mut Tx, position: i64) -> Result<()> {
     change(tx, |tx, state| {
         state.set_vector(tx, position, None)?;
+        if state.is_embedded && tx.get(&models::REBUILD)?.is_some() {
+            tx.delete_at(&models::NEXT, &position)?;
+        }
         state.set_waiting(tx, position, None)
     })
 }

@@ -39,16 +39,16 @@ pub fn to_bytes(vector: &[f32]) -> Bytes {
 }
 
 pub fn from_bytes(bytes: &Bytes) -> Vec<f32> {
-    numbers(bytes).collect()
+    numbers(&bytes.0).collect()
 }
 
-fn numbers(bytes: &Bytes) -> impl Iterator<Item = f32> {
-    bytes.0.as_chunks().0.iter().map(|chunk| f32::from_le_bytes(*chunk))
+fn numbers(bytes: &[u8]) -> impl Iterator<Item = f32> {
+    bytes.as_chunks().0.iter().map(|chunk| f32::from_le_bytes(*chunk))
 }
 
 /// Gives each number the fewest digits that identify it, so that 0.1 is returned as it was written.
 pub fn to_json(bytes: &Bytes) -> Value {
-    numbers(bytes).map(|number| number.to_string().parse().unwrap_or(f64::from(number))).collect()
+    numbers(&bytes.0).map(|number| number.to_string().parse().unwrap_or(f64::from(number))).collect()
 }
 
 /// Scales a vector to length 1.
@@ -57,8 +57,13 @@ pub fn unit(vector: &[f32]) -> Vec<f32> {
     vector.iter().map(|number| (f64::from(*number) / length) as f32).collect()
 }
 
-/// Returns the cosine of a vector of length 1 and a stored vector. Doubles keep the squares from overflowing.
+/// Returns the greatest cosine of a vector of length 1 with one of the stored vectors.
 pub fn cosine(unit: &[f32], stored: &Bytes) -> f64 {
+    stored.0.chunks(size_of_val(unit)).map(|one| cosine_of_one(unit, one)).fold(-1.0, f64::max)
+}
+
+/// Doubles keep the squares from overflowing.
+fn cosine_of_one(unit: &[f32], stored: &[u8]) -> f64 {
     let mut product = 0.0;
     let mut squares = 0.0;
     for (left, right) in unit.iter().zip(numbers(stored).map(f64::from)) {

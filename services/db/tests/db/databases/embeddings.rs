@@ -12,10 +12,23 @@ use std::time::Duration;
 #[derive(Default)]
 struct Model {
     is_second: bool,
+    /// What the server does with a request for the first model once the second is the default.
+    first: First,
+    query_prefix: &'static str,
+    lacks_second: bool,
     failure: Option<Error>,
     /// Whether the next call is refused, as a node does after a provider's 429.
     is_limited: bool,
     requests: Vec<Vec<String>>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum First {
+    #[default]
+    Serves,
+    Refuses,
+    /// The server ignores the name, and answers with the second model.
+    Pretends,
 }
 
 thread_local! {
@@ -36,13 +49,25 @@ async fn embed(_: Cx, request: EmbedRequest) -> Result<EmbedResponse> {
                 model.is_limited = true;
                 return Err(PROVIDER_LIMITED.refuse("too many tokens"));
             }
+            None if model.is_second && has("xxxy") => return Err(PROVIDER_FAILED.refuse("out of memory")),
+            None if model.lacks_second && request.model.is_empty() => {
+                return Err(service_ai::UNKNOWN_MODEL.because("no"));
+            }
             None if has("crash") => return Err(PROVIDER_FAILED.refuse("status 500")),
             None => {}
         }
-        let letters = if model.is_second { ['y', 'x'] } else { ['x', 'y'] };
-        let vector = |text: &String| letters.map(|letter| text.matches(letter).count() as f64).into();
-        let name = if model.is_second { "second" } else { "first" };
-        Ok(EmbedResponse::default().vectors(request.texts.iter().map(vector).collect()).model(name.into()))
+        let asks_for_first = request.model == "first";
+        if asks_for_first && model.first == First::Refuses {
+            return Err(service_ai::UNKNOWN_MODEL.because("no such model"));
+        }
+        assert_eq!(request.background, request.purpose == "passage" || (request.model.is_empty() && has("ok")));
+        let is_second = model.is_second && (!asks_for_first || model.first == First::Pretends);
+        let letters = if is_second { ['y', 'x'] } else { ['x', 'y'] };
+        let vector =
+            |text: &String| letters.map(|letter| text.replace("ok", "x").matches(letter).count() as f64).into();
+        let name = if model.is_second && !asks_for_first { "second" } else { "first" };
+        let reply = EmbedResponse::default().vectors(request.texts.iter().map(vector).collect());
+        Ok(reply.model(name.into()).query_prefix(model.query_prefix.into()))
     })
 }
 
@@ -146,20 +171,88 @@ fn a_text_that_is_too_costly_blocks_no_other() {
 }
 
 #[test]
-fn a_search_or_a_write_that_meets_another_model_rebuilds_the_vectors() {
-    for is_noticed_by_search in [true, false] {
+fn after_a_change_of_model_a_search_is_complete_or_refused() {
+    let ids: Vec<String> = ('a'..='l').map(String::from).collect();
+    let texts: Vec<String> = (0..12).map(|at| "x".repeat(12 - at) + &"y".repeat(at)).collect();
+    for (first, changes_prefix) in
+        [(First::Serves, false), (First::Refuses, false), (First::Pretends, false), (First::Serves, true)]
+    {
         let sandbox = with_model(embedding());
-        add(&sandbox, &[("a", "x"), ("b", "y")]);
+        add(&sandbox, &ids.iter().zip(&texts).map(|(id, text)| (&**id, &**text)).collect::<Vec<_>>());
         pass_seconds(&sandbox, 2);
-        MODEL.with_borrow_mut(|model| model.is_second = true);
-        if is_noticed_by_search {
-            let page = near(&sandbox, None, json!({"near": "x"})).unwrap();
-            assert_eq!((page.records.len(), page.waiting), (0, 2));
+        MODEL.with_borrow_mut(|model| match changes_prefix {
+            true => model.query_prefix = "query: ",
+            false => (model.is_second, model.first) = (true, first),
+        });
+        let mut answers = vec![];
+        for step in 0..300 {
+            let page = near(&sandbox, None, json!({"near": "x"})).map(|page| page.records.len());
+            if page.is_ok() {
+                assert_eq!(found(&sandbox, None, json!("x")), if step > 5 { "bcdefghijkl" } else { "abcdefghijkl" });
+            }
+            answers.push(page.map_err(|error| assert!(error.is(&MODEL_UNAVAILABLE), "{error}")).is_ok());
+            if step == 5 {
+                write(&sandbox, [delete("t", "a")]);
+            }
+            sandbox.advance(Duration::from_millis(20));
         }
-        add(&sandbox, &[("c", "xy")]);
-        pass_seconds(&sandbox, 3);
-        assert_eq!((found(&sandbox, None, json!("x")), status(&sandbox).model), ("acb".into(), "second".into()));
+        assert_eq!((answers[0], answers[299]), (first == First::Serves, true));
+        let status = status(&sandbox);
+        assert_eq!((status.count, status.waiting, status.model == "second"), (11, 0, !changes_prefix));
     }
+}
+
+#[test]
+fn a_write_that_meets_another_model_rebuilds_the_vectors_and_a_change_back_keeps_the_old_ones() {
+    let sandbox = with_model(embedding());
+    add(&sandbox, &[("a", "x"), ("b", "y")]);
+    pass_seconds(&sandbox, 2);
+    for is_second in [true, false] {
+        MODEL.with_borrow_mut(|model| model.is_second = is_second);
+        assert_eq!(found(&sandbox, None, json!("x")), "ab");
+    }
+    requests();
+    pass_seconds(&sandbox, 3);
+    assert!(requests().is_empty());
+    MODEL.with_borrow_mut(|model| model.is_second = true);
+    add(&sandbox, &[("c", "xy")]);
+    pass_seconds(&sandbox, 4);
+    assert_eq!((status(&sandbox).model, found(&sandbox, None, json!("x"))), ("second".into(), "acb".into()));
+}
+
+#[test]
+fn a_rebuild_waits_for_the_retries_of_old_texts_but_not_for_new_texts() {
+    let sandbox = with_model(embedding());
+    add(&sandbox, &[("a", "xxxy"), ("b", "y")]);
+    pass_seconds(&sandbox, 2);
+    MODEL.with_borrow_mut(|model| model.lacks_second = true);
+    assert_eq!(found(&sandbox, None, json!("x")), "ab");
+    MODEL.with_borrow_mut(|model| (model.lacks_second, model.is_second) = (false, true));
+    add(&sandbox, &[("c", "crash"), ("d", "xy")]);
+    pass_seconds(&sandbox, 10);
+    assert_eq!((status(&sandbox).model, found(&sandbox, None, json!("x"))), ("first".into(), "ab".into()));
+    write(&sandbox, [delete("t", "a")]);
+    pass_seconds(&sandbox, 62);
+    assert_eq!((status(&sandbox).model, found(&sandbox, None, json!("x"))), ("second".into(), "db".into()));
+}
+
+#[test]
+fn the_end_of_a_long_text_is_found_also_among_codes() {
+    let sandbox = with_model(embedding());
+    let long = "x is a word. ".repeat(1500) + "\n\n" + &"y is a word. ".repeat(120);
+    let ids: Vec<String> = ('a'..='l').map(String::from).collect();
+    add(
+        &sandbox,
+        &ids.iter().map(|id| (&**id, if id == "e" || id == "f" { &long[..] } else { "xxy" })).collect::<Vec<_>>(),
+    );
+    pass_seconds(&sandbox, 3);
+    let sent = requests();
+    assert!(sent.iter().all(|parts| parts.len() <= 32));
+    assert!(sent.concat().iter().all(|part| part.len() < 880 && (part.ends_with('.') || part == "xxy")));
+    assert_eq!(found(&sandbox, None, json!("y")), "efabcdghijkl");
+    write(&sandbox, [update("t", "e", json!({"text": "x"}))]);
+    pass_seconds(&sandbox, 3);
+    assert_eq!(found(&sandbox, None, json!("y")), "fabcdghijkle");
 }
 
 #[test]
@@ -168,7 +261,8 @@ fn a_result_for_an_earlier_text_is_not_stored() {
     add(&sandbox, &[("a", "y")]);
     let values = service_db::internals::vector::values::to_bytes(&[1.0, 0.0]);
     let late = inner::Embedded::default().position(1).digest(sdk::Bytes(vec![0; 16])).values(values);
-    let request = inner::StoreVectorsRequest::default().table("app/t".into()).model("first".into()).dimensions(2);
+    let model = inner::Model::default().name("first".into()).dimensions(2);
+    let request = inner::StoreVectorsRequest::default().table("app/t".into()).model(Some(model));
     sandbox.call(request.results(vec![late])).unwrap();
     assert_eq!((status(&sandbox).count, status(&sandbox).waiting), (0, 1));
 }

@@ -10,6 +10,7 @@ use crate::service::database::vectors::vector_records;
 use crate::service::query::merge::PAGE_BYTES;
 use crate::service::query::{NEVER, nearest};
 use crate::service::record::{stored, upgrades};
+use crate::service::vector::models::{self, REBUILD, Rebuild};
 use crate::service::vector::{STATE, State, values};
 use sdk::prelude::*;
 
@@ -32,10 +33,14 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
     }
 
     let vector = values::from_bytes(&vector);
-    let is_of_text = vector.is_empty() || !model.is_empty();
+    let is_of_text = vector.is_empty() || model.is_some();
     if is_of_text && !state.is_embedded {
         let why = "near: the table is given its vectors, so their model is unknown: pass a vector, and not a text";
         return Err(BAD_VECTOR.because(why));
+    }
+    // A caller's own vector could be from either model.
+    if section.get(&REBUILD)?.is_some_and(|rebuild| rebuild == Rebuild::Moving || !is_of_text) {
+        return Err(rebuilding());
     }
     if !is_of_text && state.dimensions != 0 {
         values::check_dimensions(vector.len(), state.dimensions)
@@ -45,10 +50,15 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         return Ok(reply);
     }
     if vector.is_empty() {
+        reply.other_model = Some(models::searched(&section, &state)?);
         return Ok(reply.needs_vector(true).limits(table.search_limits.clone()));
     }
-    if is_of_text && (&state.model, state.dimensions) != (&model, vector.len()) {
-        return Ok(reply.has_other_model(true));
+    if let Some(model) = model {
+        reply.is_new_model = models::wanted(&section, &state)?.as_ref() != Some(&model);
+        reply.other_model = Some(models::searched(&section, &state)?).filter(|searched| *searched != model);
+        if reply.other_model.is_some() {
+            return Ok(reply);
+        }
     }
 
     let found = nearest::find(&section, &state, &query, &vector, step.want as usize)?;
@@ -73,6 +83,11 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         reply.scores.push((score * 1e6).round() / 1e6);
     }
     Ok(reply.examined(found.examined as i32))
+}
+
+pub fn rebuilding() -> Error {
+    let why = "near: the model has changed, and the table cannot be searched until its vectors are rebuilt";
+    MODEL_UNAVAILABLE.because(why).retry_after_ms(1000)
 }
 
 fn failures(state: &State) -> impl Iterator<Item = String> {

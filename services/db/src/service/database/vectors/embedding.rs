@@ -8,21 +8,22 @@ use super::vector_records;
 use crate::api::inner::*;
 use crate::service::record::stored::{self, RECORDS, place};
 use crate::service::record::upgrades;
-use crate::service::table::head::TableState;
-use crate::service::vector::{self, BY_DUE, Pause, STATE, State, Stored, WAITING, Waiting, values};
+use crate::service::vector::{self, BY_DUE, Pause, STATE, State, Stored, WAITING, Waiting, models, parts, values};
 use sdk::prelude::*;
 use sdk::{JobState, Retry};
 use service_ai::{EmbedRequest, EmbedResponse, TOO_LONG};
 use service_support_common::inner::call;
 use std::time::Duration;
+use wire::error::reasons::NOT_RUN;
 
 pub const JOB: &str = "embed";
 
-const BATCH_BYTES: usize = 64 << 10;
+/// If the model refuses the usual parts of a text, it gets parts that are this many times smaller.
+const SMALLER_PARTS_DIVISOR: usize = 3;
 /// A job ends after this many batches, so that it does not keep its place on a node for hours.
 const BATCHES_MAX: usize = 32;
 /// The text that shows whether the model works. It costs one token.
-const PROBE: &str = "ok";
+pub const PROBE: &str = "ok";
 /// A pause lasts as long as the failure has lasted so far, within these limits.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(60));
 /// The waits before a refused text is sent again, because the refusal may have been a passing failure.
@@ -76,11 +77,11 @@ fn text_at(rows: &impl Read, state: &State, position: i64) -> Result<Option<Stri
 pub fn read_texts(view: &View, _: ReadTextsRequest) -> Result<Texts> {
     let Some(state) = view.get(&STATE)?.filter(|state| state.is_embedded) else { return Ok(Texts::default()) };
     let mut batch = Texts::default().is_paused(state.pause.is_some());
-    let mut bytes = 0;
+    let mut count = 0;
     for (position, waiting) in view.scan_by(&WAITING, &BY_DUE).before(&(view.now().0 + 1)).take(TEXTS_MAX)? {
         let text = text_at(view, &state, position)?.unwrap_or_default();
-        bytes += if waiting.is_refused() { BATCH_BYTES } else { text.len() };
-        if bytes > BATCH_BYTES && !batch.texts.is_empty() {
+        count += if waiting.is_refused() { PARTS_MAX } else { parts::split(&text, parts::WEIGHT_MAX).len() };
+        if count > PARTS_MAX && !batch.texts.is_empty() {
             break;
         }
         batch.texts.push(WaitingText { position, text });
@@ -115,13 +116,13 @@ async fn embed_batch(cx: &Cx, table: &str, batch: Texts) -> Result<Option<Error>
     // The batch may be what has caused the pause, and a provider that limits it then refuses the single texts too.
     if batch.texts.len() > 1
         && !batch.is_paused
-        && let Ok(reply) = ask_model(cx, &batch.texts).await
+        && let Ok(request) = ask_model(cx, table, &batch.texts, parts::WEIGHT_MAX).await
     {
-        return call(cx, results(table, &batch.texts, reply)).await.map(|_| None);
+        return call(cx, request).await.map(|_| None);
     }
     for one in batch.texts.chunks(1) {
-        let request = match ask_model(cx, one).await {
-            Ok(reply) => results(table, one, reply),
+        let request = match ask_for_one(cx, table, one).await {
+            Ok(request) => request,
             Err(failure) if failure.code == 503 => return Ok(Some(failure)),
             Err(failure) if failure.code == 429 => {
                 // What is left of an allowance or a rate limit may be enough for a shorter text.
@@ -143,12 +144,64 @@ async fn embed_batch(cx: &Cx, table: &str, batch: Texts) -> Result<Option<Error>
     Ok(None)
 }
 
-async fn ask_model(cx: &Cx, texts: &[WaitingText]) -> Result<EmbedResponse> {
-    call(cx, EmbedRequest::default().texts(texts.iter().map(|waiting| waiting.text.clone()).collect())).await
+/// Tries smaller parts if the model finds one too long.
+async fn ask_for_one(cx: &Cx, table: &str, one: &[WaitingText]) -> Result<StoreVectorsRequest> {
+    let count = |weight_max| parts::split(&one[0].text, weight_max).len();
+    let smaller = parts::WEIGHT_MAX / SMALLER_PARTS_DIVISOR;
+    match ask_model(cx, table, one, parts::WEIGHT_MAX).await {
+        Err(error) if error.is(&TOO_LONG) && count(smaller) > count(parts::WEIGHT_MAX) => {
+            ask_model(cx, table, one, smaller).await
+        }
+        result => result,
+    }
+}
+
+async fn ask_model(cx: &Cx, table: &str, texts: &[WaitingText], weight_max: usize) -> Result<StoreVectorsRequest> {
+    let parts: Vec<Vec<&str>> = texts.iter().map(|waiting| parts::split(&waiting.text, weight_max)).collect();
+    let reply = embed_passages(cx, &parts.concat()).await?;
+    let mut request = StoreVectorsRequest::default().table(table.into());
+    let mut vectors = reply.vectors.iter();
+    for (waiting, parts) in texts.iter().zip(parts) {
+        let own: Vec<_> =
+            vectors.by_ref().take(parts.len()).map(|numbers| checked(&mut request, &reply, numbers)).collect();
+        request.results.push(match own.into_iter().collect::<Result<Vec<_>, _>>() {
+            Ok(vectors) if vectors.is_empty() => result_for(waiting).problem("the text has no vector".into()),
+            Ok(vectors) => result_for(waiting).values(values::to_bytes(&vectors.concat())),
+            Err(why) => result_for(waiting).problem(format!("the model's vector {why}")),
+        });
+    }
+    Ok(request)
+}
+
+/// Some servers take no more than [`TEXTS_MAX`] inputs in a call.
+async fn embed_passages(cx: &Cx, passages: &[&str]) -> Result<EmbedResponse> {
+    let mut whole: Option<EmbedResponse> = None;
+    for some in passages.chunks(TEXTS_MAX) {
+        let request = EmbedRequest::default().texts(some.iter().copied().map(String::from).collect());
+        let reply = call(cx, request.purpose("passage".into()).background(true)).await?;
+        match &mut whole {
+            None => whole = Some(reply),
+            Some(whole) if model_of(whole, 0) == model_of(&reply, 0) => whole.vectors.extend(reply.vectors),
+            Some(_) => return Err(NOT_RUN.refuse("the model has changed")),
+        }
+    }
+    Ok(whole.unwrap_or_default())
+}
+
+/// The first usable vector gives the request its model.
+fn checked(request: &mut StoreVectorsRequest, reply: &EmbedResponse, numbers: &[f64]) -> Result<Vec<f32>, String> {
+    let vector = values::narrowed(numbers)?;
+    let model = request.model.get_or_insert_with(|| model_of(reply, vector.len()));
+    values::check_dimensions(vector.len(), model.dimensions as usize).map(|()| vector)
+}
+
+pub fn model_of(reply: &EmbedResponse, dimensions: usize) -> Model {
+    let (query_prefix, passage_prefix) = (reply.query_prefix.clone(), reply.passage_prefix.clone());
+    Model { name: reply.model.clone(), dimensions: dimensions as i32, query_prefix, passage_prefix }
 }
 
 async fn probe(cx: &Cx) -> Option<Error> {
-    call(cx, EmbedRequest::default().texts(vec![PROBE.into()])).await.err()
+    call(cx, EmbedRequest::default().texts(vec![PROBE.into()]).background(true)).await.err()
 }
 
 fn shortened(error: &Error) -> String {
@@ -160,23 +213,6 @@ fn result_for(waiting: &WaitingText) -> Embedded {
     Embedded::default().position(waiting.position).digest(vector_records::digest(&waiting.text))
 }
 
-fn results(table: &str, texts: &[WaitingText], reply: EmbedResponse) -> StoreVectorsRequest {
-    let mut request = StoreVectorsRequest::default().table(table.into());
-    for (waiting, numbers) in texts.iter().zip(&reply.vectors) {
-        let checked = values::narrowed(numbers).and_then(|vector| {
-            if request.dimensions == 0 {
-                request.dimensions = vector.len() as i32;
-            }
-            values::check_dimensions(vector.len(), request.dimensions as usize).map(|()| vector)
-        });
-        request.results.push(match checked {
-            Ok(vector) => result_for(waiting).values(values::to_bytes(&vector)),
-            Err(why) => result_for(waiting).problem(format!("the model's vector {why}")),
-        });
-    }
-    request.model(reply.model)
-}
-
 /// Runs in the table's section.
 pub fn store_vectors(tx: &mut Tx, req: StoreVectorsRequest) -> Result<Done> {
     let now = tx.now();
@@ -185,8 +221,10 @@ pub fn store_vectors(tx: &mut Tx, req: StoreVectorsRequest) -> Result<Done> {
         if !state.is_embedded {
             return Ok(());
         }
-        if req.dimensions > 0 {
-            adopt_model(tx, state, req.model, req.dimensions as usize)?;
+        if let Some(model) = req.model
+            && !models::adopt(tx, state, model)?
+        {
+            return Ok(());
         }
         if !req.pause.is_empty() {
             pause(state, req.pause, now);
@@ -198,18 +236,6 @@ pub fn store_vectors(tx: &mut Tx, req: StoreVectorsRequest) -> Result<Done> {
     .map(|()| Done {})
 }
 
-/// The vectors of two models cannot be compared, so those of an earlier model are deleted and made again.
-fn adopt_model(tx: &mut Tx, state: &mut State, model: String, dimensions: usize) -> Result<()> {
-    if state.dimensions != 0 && (&state.model, state.dimensions) != (&model, dimensions) {
-        state.clear(tx)?;
-        let records = TableState::load(tx)?.head.count;
-        state.begin_pass(tx, records)?;
-    }
-    state.model = model;
-    state.dimensions = dimensions;
-    Ok(())
-}
-
 fn store_result(tx: &mut Tx, state: &mut State, result: Embedded) -> Result<()> {
     let Embedded { position, digest, values, problem, is_final, is_deferred } = result;
     let text = text_at(tx, state, position)?;
@@ -217,7 +243,7 @@ fn store_result(tx: &mut Tx, state: &mut State, result: Embedded) -> Result<()> 
         return vector_records::set_text(tx, state, position, text.as_deref());
     }
     if problem.is_empty() {
-        state.set_vector(tx, position, Some(&Stored { digest, values }))?;
+        models::store(tx, state, position, &Stored { digest, values })?;
         return state.set_waiting(tx, position, None);
     }
     // Another attempt may have got the vector meanwhile.

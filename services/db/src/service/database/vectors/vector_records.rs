@@ -7,12 +7,13 @@ use crate::service::database::schema::TableSchema;
 use crate::service::index;
 use crate::service::query::merge::PAGE_BYTES;
 use crate::service::record::{field, stored};
-use crate::service::vector::{self, Declaration, State, Stored, VECTORS, Waiting, values};
+use crate::service::vector::models::{NEXT, REBUILD, Rebuild};
+use crate::service::vector::{self, Declaration, State, Stored, VECTORS, Waiting, parts, values};
 use sdk::prelude::*;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-/// Few models take a longer text, and one that refuses it is paid all the same.
+/// The parts of a longer text would be too long for a small model.
 const EMBEDDED_BYTES_MAX: usize = 32 << 10;
 
 /// What a write does to a given vector.
@@ -102,12 +103,23 @@ pub fn follow(tx: &mut Tx, table: &TableSchema, position: i64, old: Option<&Data
 /// Makes a record wait for the vector of this text, unless it has it. The vector of an earlier text is deleted at once,
 /// because a search by it would reveal what the record used to say.
 pub fn set_text(tx: &mut Tx, state: &mut State, position: i64, text: Option<&str>) -> Result<()> {
-    if let Some((stored, text)) = tx.get_at(&VECTORS, &position)?.zip(text)
-        && stored.digest == digest(text)
-    {
-        return Ok(());
+    let (digest, rebuild) = (text.map(digest), tx.get(&REBUILD)?);
+    let is_of_text = |stored: &Stored| Some(&stored.digest) == digest.as_ref();
+    let searched = tx.get_at(&VECTORS, &position)?.filter(is_of_text);
+    if searched.is_none() {
+        state.set_vector(tx, position, None)?;
     }
-    state.set_vector(tx, position, None)?;
+    let has_next = rebuild.is_some() && tx.get_at(&NEXT, &position)?.is_some_and(|next| is_of_text(&next));
+    if rebuild.is_some() && !has_next {
+        tx.delete_at(&NEXT, &position)?;
+    }
+    // A vector from before format 8 may stand for only the start of its text.
+    let is_whole = |(stored, text): (Stored, &str)| {
+        stored.values.0.len() > state.dimensions * size_of::<f32>() || parts::split(text, parts::WEIGHT_MAX).len() == 1
+    };
+    if has_next || (!matches!(rebuild, Some(Rebuild::Collecting { .. })) && searched.zip(text).is_some_and(is_whole)) {
+        return state.set_waiting(tx, position, None);
+    }
     let waiting = text.map(|text| match text.len() {
         0..=EMBEDDED_BYTES_MAX => Waiting { due: Some(tx.now()), ..Waiting::default() },
         _ => {

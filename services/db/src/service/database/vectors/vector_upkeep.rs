@@ -1,7 +1,8 @@
 //! The timer of a table's vectors, and the reports on its progress.
 //!
-//! The timer continues the pass over older records, packs codes, and starts the [job](super::embedding) that embeds
-//! texts. It stays set while any of this work remains, so it also replaces a job that has failed.
+//! The timer continues the pass over older records, ends a rebuild, packs codes, and starts the
+//! [job](super::embedding) that embeds texts. It stays set while any of this work remains, so it also replaces a job
+//! that has failed.
 
 use super::{embedding, vector_records};
 use crate::api::inner::*;
@@ -11,7 +12,7 @@ use crate::service::index::{self, BUILD_PAUSE};
 use crate::service::record::stored::{self, Record};
 use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::head::TableState;
-use crate::service::vector::{self, Pass, REFUSED, STATE, State, VECTORS, WAITING, Waiting, blocks};
+use crate::service::vector::{self, Pass, REFUSED, STATE, State, VECTORS, WAITING, Waiting, blocks, models};
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use service_support_common::test_limits::Limit;
@@ -33,9 +34,14 @@ pub fn update(tx: &mut Tx, _: UpdateVectorsRequest) -> Result<Done> {
     }
     vector::change(tx, |tx, state| {
         let for_pass = continue_pass(tx, state)?.map(|pause| now.plus(pause));
+        let for_rebuild = models::continue_rebuild(tx, state)?.then(|| now.plus(BUILD_PAUSE));
         let for_codes = blocks::pack(tx, state)?.then(|| now.plus(BUILD_PAUSE));
         let for_job = embedding::start(tx, state)?;
-        [for_pass, for_codes, for_job].into_iter().flatten().min().map_or(Ok(()), |due| vector::wake_at(tx, due))
+        [for_pass, for_rebuild, for_codes, for_job]
+            .into_iter()
+            .flatten()
+            .min()
+            .map_or(Ok(()), |due| vector::wake_at(tx, due))
     })
     .map(|()| Done {})
 }
@@ -128,7 +134,7 @@ pub fn status(rows: &impl Read) -> Result<Option<VectorStatus>> {
     };
     Ok(Some(VectorStatus {
         count: state.count,
-        waiting: state.expected(),
+        waiting: state.expected().max(rows.get(&models::REBUILD)?.is_some().into()),
         refused: state.refused,
         dimensions: state.dimensions as i32,
         model: state.model,
