@@ -3,12 +3,12 @@
 use super::search::search;
 use super::state::Mutant;
 
-const DEPTH: u8 = if cfg!(feature = "long-tests") { 3 } else { 2 };
-
 fn assert_no_fault(sizes: impl IntoIterator<Item = usize>, factor: u8) {
     for nodes in sizes {
-        let states = search(nodes, factor, DEPTH, None).unwrap_or_else(|why| panic!("{nodes} nodes: {why}"));
-        println!("{nodes} nodes, factor {factor}, depth {DEPTH}: {states} states");
+        // Each further disturbance multiplies the states by about 30.
+        let depth = if cfg!(feature = "long-tests") && nodes <= 3 { 3 } else { 2 };
+        let states = search(nodes, factor, depth, None).unwrap_or_else(|why| panic!("{nodes} nodes: {why}"));
+        println!("{nodes} nodes, factor {factor}, depth {depth}: {states} states");
     }
 }
 

@@ -25,7 +25,9 @@ pub fn cancel(api: &Writer, reservations: &[Reservation], wanted: &[Reservation]
 }
 
 /// Tells the topics where their new consumers start. With `discard`, those skip the events that have waited for them.
+/// A failure does not keep the other topics from being reserved, because an undo goes on after it.
 pub fn reserve(api: &Writer, steps: &[&Step], discard: bool) -> Result<()> {
+    let mut result = Ok(());
     for new in steps {
         let Some(topic) = gained(new) else { continue };
         let mut request = Reserve::default();
@@ -39,13 +41,14 @@ pub fn reserve(api: &Writer, steps: &[&Step], discard: bool) -> Result<()> {
             let (path, why) = (dotted(&new.entry.path), why.detail());
             Error::Run(format!("{path} would miss events of the topic {topic}, which cannot be reserved: {why}"))
         };
-        send(api, topic, &new_group(new), request).map_err(failed)?;
+        result = result.and(send(api, topic, &new_group(new), request).map_err(failed));
     }
-    Ok(())
+    result
 }
 
 /// Lets the consumers that a rollback or a failed push takes away continue when they are pushed again.
 pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
+    let mut result = Ok(());
     for old in steps {
         let Some(topic) = lost(old) else { continue };
         let request = Reserve { cancel: true, resume: true, ..Reserve::default() };
@@ -53,10 +56,10 @@ pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<
             let (path, why) = (dotted(&old.entry.path), why.detail());
             Error::Run(format!("{path} would lose its position in the topic {topic}: {why}"))
         };
-        send(api, topic, &old_group(old), request).map_err(failed)?;
-        backlog::warn_of_collection(report, steps, old);
+        let kept = send(api, topic, &old_group(old), request).map_err(failed);
+        result = result.and(kept.map(|()| backlog::warn_of_collection(report, steps, old)));
     }
-    Ok(())
+    result
 }
 
 fn send(api: &Writer, topic: &str, group: &str, request: Reserve) -> Result<()> {

@@ -90,7 +90,9 @@ async fn ask<R: wire::Request>(
         deadline: call.deadline.min(Instant::now() + within),
         ..call.clone()
     };
-    match router.call(asked).await? {
+    // A node that has not reached a quorum since its start holds some calls beyond their deadline.
+    let answer = tokio::time::timeout_at(asked.deadline.into(), router.call(asked)).await;
+    match answer.map_err(|_| NO_ANSWER.refuse("no group's leader has answered in time"))?? {
         Answer::Reply(reply) => wire::endpoint::decode(&reply),
         _ => Err(wire::error::reasons::PANICKED.refuse("the reply is not a single one")),
     }

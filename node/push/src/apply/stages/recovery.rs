@@ -83,10 +83,12 @@ impl Rollout<'_> {
         }
         plan.steps.iter().for_each(|step| self.report.warn_of(step, &step.entry.warnings));
         let all = Vec::from_iter(&plan.steps);
-        let reserved = reservations::cancel(api, &self.history.0[0].reservations, &[])
-            .and_then(|()| reservations::keep_positions(api, self.report, &all))
-            .and_then(|()| reservations::reserve(api, &all, false));
-        failures.extend(reserved.err().as_ref().map(Error::detail));
+        let reserved = [
+            reservations::cancel(api, &self.history.0[0].reservations, &[]),
+            reservations::keep_positions(api, self.report, &all),
+            reservations::reserve(api, &all, false),
+        ];
+        failures.extend(reserved.iter().filter_map(|result| result.as_ref().err()).map(Error::detail));
         failures.extend(writers::admit_returning(api, &project, &all).err().as_ref().map(Error::detail));
         triggers::successors_first(&mut plan.steps);
         self.close_affected_rules(plan.steps.iter().collect())?;

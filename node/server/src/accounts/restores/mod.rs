@@ -144,7 +144,9 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
 
 /// Returns the problems that `commons doctor` reports, each with its remedy.
 pub(crate) async fn problems(inside: &dyn Dispatch, call: &Call) -> Vec<(String, String)> {
-    let restores = read(inside, call.deadline.min(Instant::now() + PROBLEMS_WITHIN)).await.unwrap_or_default();
+    let deadline = call.deadline.min(Instant::now() + PROBLEMS_WITHIN);
+    let restores = tokio::time::timeout_at(deadline.into(), read(inside, deadline)).await;
+    let restores = restores.ok().and_then(Result::ok).unwrap_or_default();
     let unfinished = restores.unfinished.iter().map(|restore| {
         let RecordRestoreRequest { account, part, .. } = restore;
         let verb = restore.verb();
