@@ -21,6 +21,7 @@ export const BYTES_FIELDS = {
   "ai.chat": ["images.*"],
   "ai.stream": ["images.*"],
   "app.upload": ["content"],
+  "db.readworkbook": ["content"],
   "email.send": ["attachments.*.content"],
   "file.upload": ["content"],
   "function.deploy": ["source"],

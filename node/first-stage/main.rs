@@ -65,6 +65,8 @@ fn main() -> ExitCode {
         engine: Some(|_| SharedEngine(Arc::new(UnbuiltEngine))),
         sql_engine: Some(|| SqlEngine(Arc::new(UnbuiltEngine))),
         open_sqlite: None,
+        workbook_reader: None,
+        unzip: None,
         data_sets: Vec::new,
         upgrade_saved_release: None,
         commit: None,

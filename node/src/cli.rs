@@ -25,6 +25,8 @@ pub fn main() -> ExitCode {
         engine: Some(wasm::engine),
         sql_engine: Some(sql::engine),
         open_sqlite: Some(sql::file::open),
+        workbook_reader: Some(service_support_workbook::READER),
+        unzip: Some(crate::unzip::unzip),
         data_sets: services::data_sets,
         upgrade_saved_release: Some(migrations::upgrade_saved_release),
         commit: Some(env!("COMMONS_COMMIT")).filter(|commit| !commit.is_empty()),

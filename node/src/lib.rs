@@ -19,6 +19,7 @@ mod crc32c;
 mod full_sync;
 mod linked;
 pub mod start;
+mod unzip;
 
 /// Accounts, tokens, quotas, usage and the audit log: the service `account`.
 pub mod accounts {

@@ -14,6 +14,8 @@ pub fn open(path: &Path) -> Result<Box<dyn SqliteFile>, String> {
     let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY).map_err(describe)?;
     // Generated columns can call mathematical functions.
     crate::functions::register(&connection).map_err(describe)?;
+    // Without the collations of the file's own application, SQLite cannot even scan a table that one of them orders.
+    connection.collation_needed(|db, name| db.create_collation(name, str::cmp)).map_err(describe)?;
     connection.execute_batch("PRAGMA cell_size_check = ON; BEGIN").map_err(describe)?;
     // A transaction takes its snapshot at its first read.
     connection.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(())).map_err(describe)?;

@@ -114,7 +114,7 @@ pub enum Command {
     Tree,
     /// Find problems and suggest fixes; exit with 1 on errors
     Doctor,
-    /// Manage the cluster secret and print the CA certificate
+    /// Manage the cluster secret; import an account's secrets
     #[command(subcommand)]
     Secret(Secret),
     /// Write all of an account's data to a directory

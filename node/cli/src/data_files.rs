@@ -2,6 +2,7 @@
 
 use flate2::read::MultiGzDecoder;
 use indicatif::ProgressBar;
+use node_command::linked;
 use service_support_data::{Files, Visit, has_extension};
 use std::fs::{self, File};
 use std::io::{BufReader, Read};
@@ -54,28 +55,17 @@ impl Files for DataFiles {
             let file = File::open(path).map_err(|why| format!("{}: {why}", path.display()))?;
             self.bar.set_position(position);
             position += file.metadata().map_or(0, |metadata| metadata.len());
-            let file = BufReader::new(self.bar.wrap_read(file));
+            let mut file = BufReader::new(self.bar.wrap_read(file));
             let result = if has_extension(name, &["zip"]) {
-                unzip(file, is_wanted, visit)
+                let unzip = linked::unzip().ok_or("unpacking it needs the whole binary, which is still being built")?;
+                unzip(&mut file, &|name| is_wanted(name) && !is_hidden(name), visit)
             } else {
-                stream(name, &mut { file }, is_wanted, visit)
+                stream(name, &mut file, is_wanted, visit)
             };
             result.map_err(|why| format!("{name}: {why}"))?;
         }
         Ok(())
     }
-}
-
-fn unzip(file: impl Read + std::io::Seek, is_wanted: &dyn Fn(&str) -> bool, visit: Visit) -> Result<(), String> {
-    let mut archive = zip::ZipArchive::new(file).map_err(|why| why.to_string())?;
-    for index in 0..archive.len() {
-        let name = archive.name_for_index(index).unwrap_or_default().replace('\\', "/");
-        if is_wanted(&name) && !is_hidden(&name) {
-            let mut member = archive.by_index(index).map_err(|why| format!("{name}: {why}"))?;
-            visit(&name, &mut member).map_err(|why| format!("{name}: {why}"))?;
-        }
-    }
-    Ok(())
 }
 
 /// Visits a plain file, or the contents of a gzip or tar file.

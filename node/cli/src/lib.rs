@@ -18,6 +18,7 @@ mod data_files;
 mod describe;
 pub mod dev;
 mod docs;
+mod env_file;
 mod exposure;
 mod failed;
 mod fields;

@@ -2,7 +2,7 @@
 //! and the operator token.
 
 use super::args::{NodeDirectory, Secret};
-use super::{on_runtime, rotate};
+use super::{env_file, on_runtime, rotate};
 use cluster::trust::file::{self, FILE, FileError, Secrets};
 use cluster::trust::{Secret as ClusterSecret, TrustError};
 use node_command::connect::ConnectArgs;
@@ -39,6 +39,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
             let window = Duration::from_secs(u64::from(window) * 3600);
             return on_runtime(rotate::run(secrets, target, window, &node.data));
         }
+        Secret::Import { file } => return on_runtime(env_file::import(target, &file)),
         Secret::Set(node) => {
             let text = charset::read_from(std::io::stdin().take(STDIN_BYTES_MAX))
                 .map_err(|why| Failure::Usage(format!("cannot read stdin: {why}")))?;

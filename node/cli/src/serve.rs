@@ -84,6 +84,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         options.secret_source = start.secret_source;
         (options.given_groups, options.given_replication) = (start.groups, start.replication);
         options.sql_engine = node_command::linked::sql_engine();
+        options.workbook_reader = node_command::linked::workbook_reader();
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {

@@ -4,7 +4,8 @@
 
 use guest::engine::SharedEngine;
 use sdk::Service;
-use service_support_data::DataSet;
+use service_support_common::workbook::{File, WorkbookReader};
+use service_support_data::{DataSet, Visit};
 use service_support_sql::{SqlEngine, file};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -18,6 +19,9 @@ pub enum Mail {
     /// Mails are posted to SendGrid's API at `url`, with `from` as their sender.
     SendGrid { url: String, key: String, from: String },
 }
+
+/// Visits the wanted members of a zip archive.
+pub type Unzip = fn(&mut dyn File, &dyn Fn(&str) -> bool, Visit) -> Result<(), String>;
 
 /// How to build the binary's services. The fields are functions, so that the services are built only on demand: most
 /// commands need none.
@@ -33,6 +37,8 @@ pub struct Linked {
     pub sql_engine: Option<fn() -> SqlEngine>,
     /// Opens a SQLite file for an import.
     pub open_sqlite: Option<file::Open>,
+    pub workbook_reader: Option<WorkbookReader>,
+    pub unzip: Option<Unzip>,
     /// Returns the data sets that the services can use.
     pub data_sets: fn() -> Vec<&'static DataSet>,
     /// Migrates the state that a push has saved for a rollback before format 8.
@@ -71,6 +77,14 @@ pub fn sql_engine() -> Option<SqlEngine> {
 
 pub fn open_sqlite() -> Option<file::Open> {
     linked().open_sqlite
+}
+
+pub fn workbook_reader() -> Option<WorkbookReader> {
+    linked().workbook_reader
+}
+
+pub fn unzip() -> Option<Unzip> {
+    linked().unzip
 }
 
 pub fn data_sets() -> Vec<&'static DataSet> {

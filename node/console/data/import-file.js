@@ -10,7 +10,7 @@ import { parseAs, typeOf } from "./exact.js";
 const PLAIN_NUMBER = /^-?(0|[1-9]\d{0,14})(\.\d+)?$/;
 const DECIMAL_COMMA = /^-?(0|[1-9]\d*),\d+$/;
 /** A spreadsheet saves a long number like this, without its last digits. */
-const ROUNDED = /^\d([.,]\d+)?E\+\d\d$/;
+export const ROUNDED = /^\d([.,]\d+)?E\+\d\d$/;
 
 /**
  * @param {Uint8Array} bytes
@@ -29,7 +29,7 @@ function decode(bytes) {
   const [first, second] = bytes;
   const encoding = first === 0xff && second === 0xfe ? "utf-16le" : first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
   if (encoding === "utf-8" && bytes.subarray(0, 4096).includes(0)) {
-    throw new Error("This is not a text file. Save a workbook as “CSV UTF-8” first.");
+    throw new Error("This is not a text file. Save a workbook as .xlsx or “CSV UTF-8” first.");
   }
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
@@ -43,7 +43,7 @@ function decode(bytes) {
  * @param {string} title
  * @param {Field[]} fields
  */
-function fieldOf(title, fields) {
+export function fieldOf(title, fields) {
   const folded = (/** @type {string} */ name) => name.toLowerCase().replace(/[\s_-]/g, "");
   const known = [...fields, { name: "id", type: "string", schema: {} }];
   const found = known.find(({ name }) => name === title) ?? known.find(({ name }) => folded(name) === folded(title));
@@ -56,7 +56,7 @@ function fieldOf(title, fields) {
  * @param {() => [string, unknown][]} entries
  * @returns {Item}
  */
-function item(place, entries) {
+export function item(place, entries) {
   try {
     const all = entries();
     const record = Object.fromEntries(all);
@@ -103,14 +103,19 @@ function csvItems(text, fields) {
     const { name, type } = fieldOf(title.trim(), fields);
     return { name, type: type || guessType(lines.map(({ cells }) => cells[at]?.trim()).filter(Boolean), allowsComma) };
   });
-  const twice = columns.find(({ name }, at) => name && columns.findIndex((other) => other.name === name) < at);
-  if (twice) throw new Error(`The file has two columns for the field ${twice.name}.`);
+  checkDistinct(columns);
   return lines.map(({ line, cells }) => item(`Line ${line}`, () => cells.flatMap((cell, at) => {
     const { name, type } = columns[at] ?? {};
     if (!cell.trim() && (type !== "string" || !cell || !name)) return [];
     if (!name) throw new Error(`Column ${at + 1} has a value, but no title.`);
     return [[name, convert(name, type, cell, separator)]];
   })));
+}
+
+/** @param {{ name: string }[]} columns */
+export function checkDistinct(columns) {
+  const twice = columns.find(({ name }, at) => name && columns.findIndex((other) => other.name === name) < at);
+  if (twice) throw new Error(`The file has two columns for the field ${twice.name}.`);
 }
 
 /**
@@ -130,7 +135,7 @@ function guessType(cells, allowsComma) {
  * @param {string} cell
  * @param {string} separator
  */
-function convert(name, type, cell, separator) {
+export function convert(name, type, cell, separator) {
   const text = cell.trim();
   if (type !== "number" && ROUNDED.test(text)) throw new Error(`${name} was rounded to ${text} by a spreadsheet. Format the column as text.`);
   // An export puts an apostrophe before text that a spreadsheet would take for a formula.

@@ -1,6 +1,6 @@
 // Imports a file into a table. The whole file is read before anything is written.
 
-import { randomHex, send } from "../lib/api.js";
+import { call, randomHex, send } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { field, input, notice, table as plainTable } from "../lib/widgets.js";
@@ -8,21 +8,21 @@ import { fieldColumns } from "./columns.js";
 import { fieldsOf } from "./definition.js";
 import { ask, tell } from "./dialogs.js";
 import { readItems } from "./import-file.js";
+import { workbookItems } from "./import-workbook.js";
 
 /** @import { Table } from "./definition.js" */
 /** @import { Row } from "./grid.js" */
 /** @import { Item } from "./import-file.js" */
 
 const FILE_BYTES_MAX = 20 << 20;
+const WORKBOOK_BYTES_MAX = 4 << 20;
 const BATCH_WRITES_MAX = 100;
 /** A batch holds 1 MiB, and a character takes up to three bytes. */
 const BATCH_CHARS_MAX = 300_000;
 const PREVIEW_ROWS = 3;
 const PROBLEMS_SHOWN = 1000;
-const FILE_HELP = "CSV with a header row, a JSON array or JSON lines, of up to 20 MiB. Dates are stored as they are written. "
-  + "`commons db import` also converts them, and takes files of any size.";
-/** The refusals that concern a record, and not the table or the caller. */
-const OF_A_RECORD = /^(bad_(record|id|field|body)|invalid_record|already_exists|not_unique|missing_reference|(batch_|transaction_)?too_large)$/;
+const FILE_HELP = "CSV with a header row, a JSON array or JSON lines of up to 20 MiB, or an .xlsx workbook of up to 4 MiB. "
+  + "Dates are stored as they are written. `commons db import` also converts them, and takes files of any size.";
 
 /**
  * @param {Table} table
@@ -31,7 +31,9 @@ const OF_A_RECORD = /^(bad_(record|id|field|body)|invalid_record|already_exists|
 export function importDialog(table, changed) {
   const [preview, progress] = [h("div.stack"), h("div")];
   const replaces = input({ type: "checkbox" });
-  const chooser = input({ type: "file", required: true, accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson", onchange: choose });
+  const chooser = input({ type: "file", required: true, accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson,.xlsx", onchange: choose });
+  const sheet = input({ onchange: choose });
+  const sheetField = h("div", { hidden: true }, field("Sheet", sheet, "Leave it empty if the workbook has only one."));
   /** @type {Promise<Item[]>} */
   let reading;
   /** @type {ReturnType<typeof importer> | undefined} */
@@ -40,18 +42,20 @@ export function importDialog(table, changed) {
   function choose() {
     const [file] = chooser.files;
     if (!file) return void fill(preview);
-    reading = read(table, file);
+    sheetField.hidden = !isWorkbook(file);
+    reading = isWorkbook(file) ? readWorkbook(table, file, sheet.value) : read(table, file);
     reading.then((items) => fill(preview, summary(table, items)), (error) => fill(preview, notice("bad", error.message, undefined)));
   }
 
   const content = h("div.stack.import",
     field("File", chooser, FILE_HELP),
+    sheetField,
     field("Update the records whose id exists", replaces, "Otherwise they are reported and left as they are."),
     preview, progress,
   );
   ask(`Import into ${table.name}`, "Import", content, async () => {
     const items = await reading;
-    chooser.disabled = replaces.disabled = true;
+    chooser.disabled = sheet.disabled = replaces.disabled = true;
     run ??= importer(table.name, items, replaces.checked, Boolean(table.database));
     try {
       // Closing the dialog stops the import.
@@ -78,6 +82,31 @@ export function importDialog(table, changed) {
 async function read(table, file) {
   if (file.size > FILE_BYTES_MAX) throw new Error("The file is larger than 20 MiB. Use `commons db import` for it.");
   return readItems(new Uint8Array(await file.arrayBuffer()), fieldsOf(table));
+}
+
+/** @param {File} file */
+const isWorkbook = (file) => /\.xlsx?$/i.test(file.name);
+
+/**
+ * @param {Table} table
+ * @param {File} file
+ * @param {string} sheet
+ */
+async function readWorkbook(table, file, sheet) {
+  if (file.size > WORKBOOK_BYTES_MAX) throw new Error("The workbook is larger than 4 MiB. Use `commons db import` for it.");
+  const content = btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
+  const { rows } = await call("db/ReadWorkbook", { content, sheet });
+  return workbookItems(rows, fieldsOf(table));
+}
+
+/**
+ * Returns whether a refusal concerns some records of a batch, and not the table or the caller.
+ * @param {Row | undefined} body
+ * @param {number} writes The size of the batch. A refusal gives the position of a write only if there are several.
+ */
+function concernsRecords(body, writes) {
+  const namesWrite = body?.failed_at?.write !== undefined || writes === 1;
+  return [400, 413].includes(body?.code) || ([404, 409].includes(body?.code) && namesWrite);
 }
 
 /**
@@ -133,7 +162,7 @@ function importer(table, items, replaces, keepsStamps) {
       const { body, message } = /** @type {Row} */ (error);
       // A refusal, such as that of a full table, wrote nothing and is stored under the id, so the next attempt needs a new one.
       if (body?.source === "service" && body.outcome === "ran") id = randomHex(12);
-      if (!OF_A_RECORD.test(body?.reason)) throw error;
+      if (!concernsRecords(body, batch.length)) throw error;
       if (batch.length > 1) return void (singlyUntil = next + batch.length);
       batch[0].problem = message.replace(/^writes\[0](: |\.)/, "");
     }

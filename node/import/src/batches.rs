@@ -17,21 +17,12 @@ use tokio::sync::mpsc;
 pub const BATCH_ROWS_MAX: usize = 100;
 pub const BATCH_BYTES_MAX: usize = 512 << 10;
 
-/// The reasons for which `db` refuses one row. Any other error concerns the table or the cluster, and ends the import.
-pub const ROW_REASONS: [&str; 12] = [
-    "already_exists",
-    "bad_field",
-    "bad_id",
-    "bad_record",
-    "batch_too_large",
-    "invalid_record",
-    "missing_reference",
-    "not_found",
-    "not_unique",
-    "other_version",
-    "too_large",
-    "transaction_too_large",
-];
+/// Returns whether `db` has refused a request because of some of its `writes`. Any other error concerns the table or the
+/// cluster, and ends the import. `db` gives the position of a write only if there are several.
+pub fn concerns_rows(error: &wire::Error, writes: usize) -> bool {
+    let names_write = error.failed_at.as_ref().is_some_and(|failed_at| failed_at.write.is_some());
+    matches!(error.code, 400 | 413) || (matches!(error.code, 404 | 409) && (names_write || writes == 1))
+}
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct Row {
@@ -81,7 +72,7 @@ impl Tally {
     pub fn count(&mut self, status: &str) {
         match status {
             "written" | "created" => self.imported += 1,
-            "exists" => self.existing += 1,
+            "exists" | "changed" => self.existing += 1,
             "deleted" => self.deleted += 1,
             _ => self.failed += 1,
         }
@@ -156,7 +147,8 @@ pub struct Batches {
 /// Rows get their aliases only if the table `has_records`.
 pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batches, Progress), Failure> {
     let path = args.file.clone();
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().to_lowercase();
+    let sheet = args.sheet.as_ref().map(|sheet| format!("/{sheet}")).unwrap_or_default();
+    let name = format!("{}{sheet}", path.file_stem().unwrap_or_default().display()).to_lowercase();
     let refuse = move |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let style = ProgressStyle::with_template("{msg:9} {bar:30} {bytes} of {total_bytes}");
     let bar =

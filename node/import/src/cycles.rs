@@ -2,8 +2,8 @@
 //!
 //! A reference is *cyclic* if its target's table is the imported one, or refers back to it. If the target of such a
 //! reference does not exist yet, the record is created with a *placeholder* for it, and completed after the last row.
-//! A later run recognises a record that was left incomplete: it has the placeholder, and otherwise equals its row.
-//! Within one table, it must also be older than its target.
+//! A later run recognises a record that was left incomplete: it has the placeholder, otherwise equals its row, and has
+//! not been written since its creation. Only `db.Import` can check the last.
 
 use super::batches::{Batch, Row};
 use super::definitions::normalized;
@@ -16,8 +16,7 @@ use node_command::failure::Failure;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-const CHANGED: &str = "the stored record lacks this reference, and has changed since its import; --update sets it";
-const COMPLETED: &str = "the stored record lacks only this reference, so it is set, even if it was cleared on purpose";
+pub const CHANGED: &str = "the stored record has been edited since its import, so they are not set; --update sets them";
 
 #[derive(Clone, Copy)]
 enum Placeholder {
@@ -116,26 +115,14 @@ impl<'a> Cycles<'a> {
             });
             if is_update && missing.is_empty() {
                 batch.rows.push(row);
-            } else if is_update || (is_unchanged && !unset.is_empty() && !self.was_cleared(&stored, &row).await?) {
-                if !is_update {
-                    batch.tally.warnings.extend(unset.into_iter().map(|name| (row.line, name.clone(), COMPLETED)));
-                }
+            } else if is_update || (is_unchanged && !unset.is_empty()) {
                 waiting.push(Row { version: stored.version, ..row });
             } else {
                 batch.tally.existing += 1;
-                batch.tally.warnings.extend(unset.into_iter().map(|name| (row.line, name.clone(), CHANGED)));
+                batch.tally.warnings.extend((!unset.is_empty()).then(|| (row.line, "references".into(), CHANGED)));
             }
         }
         Ok(waiting)
-    }
-
-    /// Returns whether a reference is unset although its target existed when the record was last written. Versions of
-    /// different tables cannot be compared, so this is known only for references within the table.
-    async fn was_cleared(&self, record: &stored::Stored, row: &Row) -> Result<bool, Failure> {
-        let unset = self.references.iter().filter(|to| to.is_to_own_table && to.is_unset_in(&record.record, row));
-        let ids = unset.filter_map(|to| to.id_in(&row.record)).collect();
-        let targets = stored::find(self.client, self.table, ids, &["id"]).await?;
-        Ok(targets.values().any(|target| target.version_number() < record.version_number()))
     }
 
     /// Leaves the row as it is, for `db` to refuse, if it is not part of a cycle: either nothing can refer to it, or

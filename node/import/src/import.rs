@@ -1,9 +1,10 @@
 //! `commons db import TABLE FILE` creates a record for each row of a file.
 
-use super::batches::{self, Batch, Batches, ROW_REASONS, Row, Tally};
-use super::cycles::Cycles;
+use super::batches::{self, Batch, Batches, Row, Tally, concerns_rows};
+use super::cycles::{CHANGED, Cycles};
 use super::definitions::Definitions;
 use super::file::FileArgs;
+use super::file::epochs;
 use super::file::fields::Fields;
 use super::stored;
 use clap::Args;
@@ -28,6 +29,10 @@ pub struct Import {
     pub table: String,
     #[command(flatten)]
     pub source: FileArgs,
+    /// For a SQLite file, how numbers count time: seconds, milliseconds, microseconds, julian-days, core-data or digits;
+    /// may be repeated
+    #[arg(long, value_name = "[TABLE.COLUMN=]UNIT")]
+    pub times: Vec<epochs::Stated>,
     /// Set the file's fields in records that are already there, instead of skipping them
     #[arg(long)]
     update: bool,
@@ -43,6 +48,9 @@ impl Import {
 }
 
 pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
+    if !asked.times.is_empty() {
+        return Err(Failure::Usage("--times applies only to the import of a whole SQLite file".into()));
+    }
     let Definitions { tables, own } = super::definitions::definitions(client, &asked.table).await?;
     let (op, restores_deleted) = (asked.op(), asked.restore_deleted);
     let Import { table, source, update, .. } = asked;
@@ -54,7 +62,7 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
     // A row may refer to an earlier one, which must be stored first.
     let in_flight = if rows <= ORDERED_ROWS_MAX || cycles.refers_to_own_table() { 1 } else { IN_FLIGHT_MAX };
 
-    let writer = Writer { client, table: &table, op, database, restores_deleted };
+    let writer = Writer { client, table: &table, op, database, restores_deleted, skips_changed: !update };
     let write = async |batch: Result<Batch, Failure>| {
         let mut batch = batch?;
         writer.adopt_aliases(&mut batch.rows).await?;
@@ -107,6 +115,8 @@ struct Writer<'a> {
     /// The table's database, whose rows go to `db.Import`. Those of a standalone table go to `db.Batch`.
     database: Option<&'a str>,
     restores_deleted: bool,
+    /// Whether a record that has been written since its creation keeps the references that it has.
+    skips_changed: bool,
 }
 
 impl Writer<'_> {
@@ -139,7 +149,12 @@ impl Writer<'_> {
             return self.client.call_json("db", "Batch", &json!({ "table": self.table, "writes": writes })).await;
         };
         writes.iter_mut().for_each(|write| write["table"] = self.table.into());
-        let request = json!({ "database": database, "writes": writes, "restore_deleted": self.restores_deleted });
+        let request = json!({
+            "database": database,
+            "writes": writes,
+            "restore_deleted": self.restores_deleted,
+            "skip_changed": self.skips_changed,
+        });
         self.client.call_json("db", "Import", &request).await
     }
 
@@ -155,6 +170,7 @@ impl Writer<'_> {
                 Ok(reply) => {
                     for (at, mut row) in rows.into_iter().enumerate() {
                         let status = reply["statuses"][at].as_str().unwrap_or("written");
+                        tally.warnings.extend((status == "changed").then(|| (row.line, "references".into(), CHANGED)));
                         match row.whole.take().filter(|_| status == "written") {
                             Some(record) => waiting.push(Row { record, version: reply["versions"][at].clone(), ..row }),
                             None => tally.count(status),
@@ -162,7 +178,7 @@ impl Writer<'_> {
                     }
                     continue;
                 }
-                Err(client::Error::Answered(error)) if ROW_REASONS.contains(&&*error.reason) => error,
+                Err(client::Error::Answered(error)) if concerns_rows(&error, rows.len()) => error,
                 Err(error) => return Err(error.into()),
             };
             let (sent, exists) = (rows.len(), &*error.reason == "already_exists");

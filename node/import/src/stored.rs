@@ -14,12 +14,6 @@ pub struct Stored {
     pub version: Value,
 }
 
-impl Stored {
-    pub fn version_number(&self) -> Option<i64> {
-        self.version.as_i64().or_else(|| self.version.as_str()?.parse().ok())
-    }
-}
-
 /// Returns the records that have these ids, with the given `fields` or else with all.
 pub async fn find(
     client: &Client,

@@ -103,8 +103,9 @@ pub struct SetRequest {
     /// just past the end appends to an array. Leave it empty for the whole value.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// The text to store. With a path, it is always stored as a JSON string.
-    #[schemars(transform = VALUE.on())]
+    /// The text to store. With a path, it is always stored as a JSON string. If it comes from a file of one line, the
+    /// line end is dropped.
+    #[schemars(transform = VALUE.on(), extend("x-commons-drops-line-end" = true))]
     pub value: String,
     /// The lifetime in seconds, up to ten years. With 0 or less the secret does not expire, except that 0 with a path
     /// keeps the current lifetime.

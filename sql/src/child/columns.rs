@@ -51,7 +51,7 @@ impl Layout {
         Layout { name: table, columns }
     }
 
-    /// Returns the statement that creates the table. Columns other than times get `usual_collation`.
+    /// Returns the statement that creates the table. Columns without a collation of their own get `usual_collation`.
     pub fn definition(&self, usual_collation: Option<&str>) -> String {
         let define = |column: &Column| {
             let declared = match column.content {
@@ -64,6 +64,8 @@ impl Layout {
             };
             let collation = match column.kind {
                 Some(ColumnKind::Time | ColumnKind::Date) => Some(times::STRICT),
+                Some(ColumnKind::NoCase) => Some("NOCASE"),
+                Some(ColumnKind::RightTrimmed) => Some("RTRIM"),
                 _ => usual_collation,
             };
             let clause = collation.map(|name| format!(" COLLATE {name}")).unwrap_or_default();
@@ -98,6 +100,15 @@ impl Layout {
         }
         Ok(())
     }
+}
+
+/// Refuses a natural join of two tables. It would also compare their ids and their whole records, and so find nothing.
+pub fn check_natural_join(sql: &str, layouts: &[Layout]) -> Result<()> {
+    let reads_record = |layout: &&Layout| layout.used().any(|column| matches!(column.content, Content::Record));
+    if layouts.iter().filter(reads_record).count() > 1 && tokens::of(sql).iter().any(|token| token.is("natural")) {
+        return Err(bad("sql: NATURAL JOIN would also compare id and _record: name the columns with USING"));
+    }
+    Ok(())
 }
 
 pub fn quoted(name: &str) -> String {

@@ -35,6 +35,8 @@ impl From<rusqlite::Error> for Failure {
             error => (error.sqlite_error_code(), error.to_string()),
         };
         match code {
+            // tidy: text because SQLite has one error code for all that an authorizer denies
+            _ if message.contains(".ROWID is prohibited") => bad("sql: a table has no rowid: use id"),
             Some(ErrorCode::AuthorizationForStatementDenied) => not_a_query(),
             Some(ErrorCode::OutOfMemory | ErrorCode::TooBig) => Failure(SQL_MEMORY_LIMIT.because("out of memory")),
             // tidy: text because SQLite has no error code for this

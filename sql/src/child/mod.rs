@@ -53,6 +53,7 @@ fn serve() -> Result<()> {
     sql = computed::collate(&open(memory_bytes)?, &sql, &layouts)?;
     plan::keep_used(&db, &sql, &mut layouts)?;
     layouts.iter().try_for_each(|layout| layout.check_spelling(&sql))?;
+    columns::check_natural_join(&sql, &layouts)?;
     let indexes = plan::indexes(&db, &sql, &layouts)?;
     reply(Ok(layouts.iter().map(|layout| &layout.name).collect::<Vec<_>>()))?;
 

@@ -68,6 +68,8 @@ fn prepare<'a>(db: &'a mut Connection, sql: &str, params: &JsonObject) -> Result
 fn authorize(context: AuthContext<'_>) -> Authorization {
     match context.action {
         AuthAction::Function { function_name: "load_extension" | "fts3_tokenizer" } => Authorization::Deny,
+        // The position of a row in the copy means nothing, but a query from SQLite would take it for the key.
+        AuthAction::Read { column_name: "ROWID", .. } => Authorization::Deny,
         AuthAction::Select
         | AuthAction::Recursive
         | AuthAction::Read { .. }

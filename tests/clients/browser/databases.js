@@ -291,6 +291,13 @@ async function anImportGoesOnAfterARefusal() {
   await press("Done");
 }
 
+async function aWorkbookIsRead() {
+  await importFile("people.xlsx", readFileSync(`${__dirname}/../../../services/db/data/example.xlsx`));
+  await see("1 record can be read", modal());
+  assert.match(await modal().locator("table").textContent(), /Ada.*36/);
+  await press("Cancel", modal());
+}
+
 async function theOutboxShowsMail() {
   await api("user/SendVerificationEmail", {}, ann.access_token);
   await api("email/Send", { from: "Shop", to: "ann@example.com", subject: "Your order", html_body: `<p>Thank you</p>${MARKUP}` });
@@ -435,6 +442,7 @@ async function aWriteWhoseAnswerIsLostTakesEffectOnce() {
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
   filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
+  aWorkbookIsRead,
   theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported, aMisspeltFieldIsRefused, wordsAreSearchedInAClosedTable,
   wordsAreSearched, columnsAreSortedChosenAndExported, aWriteWhoseAnswerIsLostTakesEffectOnce,
 ];

@@ -97,7 +97,8 @@ async fn all_nodes_move_to_new_directories_and_are_ordinary_nodes_afterwards() -
 
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
     cluster.nodes[1..].iter_mut().try_for_each(Node::spawn)?;
-    let served = wait::until("two nodes to serve", TIMEOUT, || async { Ok(balance(&cluster.nodes[1]).await.ok()) }).await?;
+    let served =
+        wait::until("two nodes to serve", TIMEOUT, || async { Ok(balance(&cluster.nodes[1]).await.ok()) }).await?;
     ensure!(served == "7" && history(&cluster.nodes[1]).await? == after);
     cluster.check_no_panic()
 }

@@ -105,6 +105,8 @@ async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -
             (Some(media), Some(disposition))
         );
         assert_eq!(on_files_host.header("content-disposition"), Some("inline"));
+        let saved = http.visit(&format!("{link}{}download", if link.contains('?') { '&' } else { '?' }), &[]).await?;
+        assert_eq!(saved.header("content-disposition"), Some("attachment"));
         for reply in [on_main_host, on_files_host] {
             assert!(reply.header("content-security-policy").is_some_and(|policy| policy.starts_with("sandbox;")));
             assert_eq!(reply.header("x-content-type-options"), Some("nosniff"));

@@ -252,6 +252,11 @@ pub enum Secret {
     },
     /// Set a stopped node's secret from stdin: commons secret show | ssh OTHER commons secret set
     Set(NodeDirectory),
+    /// Store the variables of a .env file as secrets of the account, which its code names as secret:KEY
+    Import {
+        /// The file, with a line such as KEY=value for each secret
+        file: PathBuf,
+    },
 }
 
 #[derive(Args)]

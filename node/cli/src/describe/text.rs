@@ -178,7 +178,8 @@ mod tests {
                 // Neither a quoted word nor a name can be split across lines.
                 let word = line.trim_start();
                 let whole = word.starts_with("-d '") || word.starts_with("--") || word.split(' ').count() <= 2;
-                let is_literal = word.contains('"') && word.trim_end_matches([',', ')']).ends_with("\".into(");
+                let end = word.trim_end_matches([',', ')']);
+                let is_literal = end.ends_with("\".into(") || end.ends_with("\".to_vec(");
                 if line.width() > WIDTH && !whole && !is_literal {
                     too_long.push(format!("{}: {line}", service.name));
                 }

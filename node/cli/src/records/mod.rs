@@ -11,7 +11,7 @@ use node_server::deadline::DEADLINE_MAX;
 
 #[derive(Subcommand)]
 pub enum DbVerb {
-    /// Import a file of rows, or a whole SQLite file; run it again to resume
+    /// Import a file of rows, a workbook or a whole SQLite file; run it again to resume
     Import(Box<import::Import>),
     /// Write a table's records as CSV, JSON or JSON lines
     Export(export::Export),

@@ -15,6 +15,8 @@ pub fn link_services() {
         engine: None,
         sql_engine: None,
         open_sqlite: None,
+        workbook_reader: None,
+        unzip: None,
         data_sets: services::data_sets,
         upgrade_saved_release: None,
         commit: None,

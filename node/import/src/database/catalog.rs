@@ -3,6 +3,7 @@
 use super::model::{Catalog, Column, ForeignKey, Index, IndexKey, OnDelete, Reading, Table};
 use super::reader::{Reader, quoted, text};
 use super::syntax;
+use crate::file::epochs::Count;
 use serde_json::Value;
 
 pub fn read(reader: &Reader) -> Result<Catalog, String> {
@@ -28,6 +29,7 @@ pub fn read(reader: &Reader) -> Result<Catalog, String> {
 
 fn virtual_table(reader: &Reader, name: &str) -> Result<Table, String> {
     let mut table = table(reader, name, "")?;
+    table.columns.iter_mut().for_each(|column| column.is_untyped = false);
     // Other tables can refer to the rows of a full-text index only by their rowid.
     if table.key.is_empty() && reader.select("rowid", &format!("{} LIMIT 1", quoted(name)), &[]).is_ok() {
         table.columns.insert(0, Column { source: "rowid".into(), ..Column::default() });
@@ -49,11 +51,25 @@ fn table(reader: &Reader, name: &str, sql: &str) -> Result<Table, String> {
     }
     add_foreign_keys(reader, &mut table)?;
     add_indexes(reader, &mut table)?;
-    for (keyword, what) in [("check", "its CHECK constraints"), ("collate", "its collations in comparisons and orders")]
-    {
-        table.omissions.extend(syntax::has_keyword(sql, keyword).then(|| what.to_string()));
+    table.omissions.extend(syntax::has_keyword(sql, "check").then(|| "its CHECK constraints".into()));
+    if syntax::has_keyword(sql, "collate") {
+        table.omissions.push("its collations, except that SQL queries apply NOCASE and RTRIM".into());
+        for column in &mut table.columns {
+            column.collation = collation(reader, name, &column.source)?;
+        }
     }
     Ok(table)
+}
+
+/// No pragma lists the collation of a column, but a union of it with two texts shows whether they count as equal.
+fn collation(reader: &Reader, table: &str, column: &str) -> Result<Option<&'static str>, String> {
+    let empty = format!("SELECT {} AS text FROM {} WHERE 0", quoted(column), quoted(table));
+    for (name, alike) in [("nocase", "A"), ("rtrim", "a ")] {
+        if reader.select("text", &format!("({empty} UNION SELECT 'a' UNION SELECT ?)"), &[alike])?.len() == 1 {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
 }
 
 fn primary_key(reader: &Reader, table: &str) -> Result<Vec<String>, String> {
@@ -89,7 +105,18 @@ fn column(described: &Value, omissions: &mut Vec<String>) -> Column {
     }
     let allows_null = described["notnull"] == 0;
     let is_required = !allows_null && !is_generated;
-    Column { source, promised, readings, default, allows_null, is_required, ..Column::default() }
+    let count = written.and_then(Count::of_default);
+    Column {
+        source,
+        promised,
+        is_untyped: declared.is_empty(),
+        readings,
+        count,
+        default,
+        allows_null,
+        is_required,
+        ..Column::default()
+    }
 }
 
 fn add_foreign_keys(reader: &Reader, table: &mut Table) -> Result<(), String> {

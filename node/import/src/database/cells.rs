@@ -2,21 +2,15 @@
 
 use super::model::{Column, Reading};
 use crate::file::fields::Kind;
-use crate::file::{FileArgs, Notation, dates};
+use crate::file::{FileArgs, Notation};
 use charset::Encoding;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use service_support_sql::file::Cell;
-use std::ops::Range;
 
 /// `db` refuses a value with this many levels.
 const DEPTH_LIMIT: usize = 32;
-const JULIAN_DAY_OF_1970: f64 = 2_440_587.5;
-const DAY_MS: f64 = 86_400_000.0;
-/// The numbers that are taken for seconds and for milliseconds since 1970.
-pub const SECONDS: Range<f64> = 1e8..1e10;
-pub const MILLISECONDS: Range<f64> = 1e11..9e12;
 
 pub struct Converter {
     pub notation: Notation,
@@ -42,39 +36,47 @@ impl Converter {
     }
 
     pub fn value(&self, column: &Column, cell: &Cell) -> Result<Value, String> {
-        if self.is_null(column, cell) { Ok(Value::Null) } else { self.read(column.reading(), cell) }
+        if self.is_null(column, cell) { Ok(Value::Null) } else { self.read(column, column.reading(), cell) }
     }
 
     /// An error quotes the value.
-    pub fn read(&self, reading: Reading, cell: &Cell) -> Result<Value, String> {
-        self.convert(reading, cell).map_err(|why| format!("{} {why}", shown(cell)))
+    pub fn read(&self, column: &Column, reading: Reading, cell: &Cell) -> Result<Value, String> {
+        self.convert(column, reading, cell).map_err(|why| format!("{} {why}", shown(cell)))
     }
 
-    fn convert(&self, reading: Reading, cell: &Cell) -> Result<Value, String> {
+    fn convert(&self, column: &Column, reading: Reading, cell: &Cell) -> Result<Value, String> {
         match (reading, cell) {
             (_, Cell::Null) => Ok(Value::Null),
-            (Reading::Id, _) => self.id(cell).map(Value::from),
-            (_, Cell::Text(bytes)) | (Reading::Json | Reading::List, Cell::Blob(bytes)) => {
-                self.read_text(reading, self.text(bytes)?)
+            (Reading::Id, _) => self.id(cell).map(|id| column.parents.get(&id).cloned().unwrap_or(id).into()),
+            (_, Cell::Text(bytes)) => self.read_text(column, reading, self.text(bytes)?),
+            (Reading::Json | Reading::List, Cell::Blob(bytes)) => {
+                self.read_text(column, reading, self.text(bytes).map_err(|_| "is neither JSONB nor JSON in UTF-8")?)
             }
             (Reading::Plain, Cell::Blob(bytes)) => Ok(json!(wire::Bytes(bytes.clone()))),
             (Reading::Plain | Reading::Json, Cell::Integer(number)) => Ok(json!(number)),
             (Reading::Plain | Reading::Json, Cell::Real(number)) if number.is_finite() => Ok(json!(number)),
             (Reading::Plain, Cell::Real(number)) => Ok(json!(if *number > 0.0 { "Infinity" } else { "-Infinity" })),
             (Reading::Boolean, Cell::Integer(number @ (0 | 1))) => Ok(json!(*number == 1)),
-            (Reading::Time, Cell::Integer(number)) => time_of_number(*number as f64),
-            (Reading::Time, Cell::Real(number)) => time_of_number(*number),
+            (Reading::Time, Cell::Integer(number)) => self.time_of_number(column, *number as f64),
+            (Reading::Time, Cell::Real(number)) => self.time_of_number(column, *number),
             _ => Err("does not fit the column's type".into()),
         }
     }
 
-    fn read_text(&self, reading: Reading, text: String) -> Result<Value, String> {
+    fn time_of_number(&self, column: &Column, number: f64) -> Result<Value, String> {
+        let unknown = "is a number, and the file does not say how it counts: pass --times, such as --times seconds";
+        column.count.ok_or(unknown)?.time(number, self.notation.zone.as_ref()).map(Value::from)
+    }
+
+    fn read_text(&self, column: &Column, reading: Reading, text: String) -> Result<Value, String> {
+        let of_dates = || Notation { order: self.notation.order.or(column.order), ..self.notation.clone() };
         match reading {
             Reading::Plain | Reading::Id => Ok(text.into()),
             Reading::Boolean => self.notation.exactly(Kind::Boolean, &text),
             Reading::Date | Reading::Time if text.contains("infinity") => Err("is not a definite time".into()),
-            Reading::Date => self.notation.exactly(Kind::Date, &text),
-            Reading::Time => self.notation.exactly(Kind::Instant, &without_spaces(&text).unwrap_or(text)),
+            Reading::Date | Reading::Time if text.is_empty() => Ok(Value::Null),
+            Reading::Date => of_dates().exactly(Kind::Date, &text),
+            Reading::Time => of_dates().exactly(Kind::Instant, &without_spaces(&text).unwrap_or(text)),
             Reading::Json => match self.notation.exactly(Kind::Json, &text)? {
                 value if depth(&value) < DEPTH_LIMIT => Ok(value),
                 _ => Err("is nested too deeply".into()),
@@ -124,18 +126,6 @@ fn without_spaces(text: &str) -> Option<String> {
         _ => return None,
     };
     joined.parse::<Timestamp>().is_ok().then_some(joined)
-}
-
-/// Reads a Julian day, or the seconds or milliseconds since 1970. Their plausible ranges are far apart.
-fn time_of_number(number: f64) -> Result<Value, String> {
-    let microseconds = match number {
-        2.3e6..2.6e6 => ((number - JULIAN_DAY_OF_1970) * DAY_MS).round() * 1e3,
-        _ if SECONDS.contains(&number) => number * 1e6,
-        _ if MILLISECONDS.contains(&number) => number * 1e3,
-        _ => return Err("is a number whose unit is not evident".into()),
-    };
-    let time = Timestamp::from_microsecond(microseconds.round() as i64).map_err(|why| why.to_string())?;
-    Ok(dates::print(time).into())
 }
 
 fn depth(value: &Value) -> usize {

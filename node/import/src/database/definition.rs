@@ -18,6 +18,9 @@ pub fn of(table: &mut Table, converter: &Converter) -> Value {
     if table.has_integer_ids {
         properties.insert("id".into(), json!({ "type": "integer" }));
     }
+    if let Some(collation) = table.columns.iter().find(|column| column.name == "id").and_then(|id| id.collation) {
+        properties.entry("id").or_insert(json!({ "type": "string" }))["x-collation"] = collation.into();
+    }
     if table.holds_users {
         definition["ids"] = "users".into();
     }
@@ -78,6 +81,9 @@ fn property(column: &Column) -> Value {
         // TOML cannot write null in an enum.
         _ if column.allows_null => property = json!({ "anyOf": [choice, { "type": "null" }] }),
         _ => property = choice,
+    }
+    if let Some(collation) = column.collation {
+        property["x-collation"] = collation.into();
     }
     property
 }

@@ -9,11 +9,12 @@ use crate::ids;
 use crate::stored::ID_BYTES_MAX;
 use serde_json::Value;
 use service_support_sql::file::Cell;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 pub struct Ids {
     /// The position of each row, by its id.
     pub rows: HashMap<String, usize>,
+    pub repeated_keys: BTreeSet<String>,
     /// The number of rows with each hash.
     hashes: HashMap<u128, u32>,
     pub are_integers: bool,
@@ -21,7 +22,7 @@ pub struct Ids {
 
 impl Ids {
     pub fn new() -> Ids {
-        Ids { rows: HashMap::new(), hashes: HashMap::new(), are_integers: true }
+        Ids { rows: HashMap::new(), repeated_keys: BTreeSet::new(), hashes: HashMap::new(), are_integers: true }
     }
 
     pub fn has_hashes(&self) -> bool {
@@ -30,8 +31,8 @@ impl Ids {
 
     pub fn add(&mut self, table: &Table, cells: &[Cell], converter: &Converter) {
         let key: Vec<&Cell> = table.key.iter().filter_map(|name| table.position(name)).map(|at| &cells[at]).collect();
-        let is_usable = |id: &String| (1..=ID_BYTES_MAX).contains(&id.len()) && !self.rows.contains_key(id);
-        let own = of_key(&key, converter).filter(is_usable);
+        let mut own = of_key(&key, converter).filter(|id| (1..=ID_BYTES_MAX).contains(&id.len()));
+        self.repeated_keys.extend(own.take_if(|id| self.rows.contains_key(id)));
         self.are_integers &= own.is_some() && matches!(key[..], [Cell::Integer(_)]);
         let id = own.unwrap_or_else(|| self.of_content(table, cells));
         self.rows.insert(id, self.rows.len());

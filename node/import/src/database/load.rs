@@ -3,7 +3,7 @@
 use super::plan::Plan;
 use super::spool::fits;
 use super::target::Target;
-use crate::batches::{BATCH_ROWS_MAX, ROW_REASONS, Tally};
+use crate::batches::{BATCH_ROWS_MAX, Tally, concerns_rows};
 use client::Client;
 use indicatif::ProgressBar;
 use node_command::failure::Failure;
@@ -127,7 +127,7 @@ impl Loader<'_> {
             let request =
                 json!({ "database": self.database, "writes": writes, "restore_deleted": self.restores_deleted });
             let reply = match self.client.call_json("db", "Import", &request).await {
-                Err(client::Error::Answered(error)) if ROW_REASONS.contains(&&*error.reason) => {
+                Err(client::Error::Answered(error)) if concerns_rows(&error, writes.len()) => {
                     if groups.len() > 1 {
                         let (first, second) = groups.split_at(groups.len() / 2);
                         parts.extend([second, first]);

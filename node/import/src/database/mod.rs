@@ -3,7 +3,7 @@
 //! | Step | Modules |
 //! |---|---|
 //! | Read what the file declares. | [`catalog`], [`syntax`], [`pocketbase`], [`names`] |
-//! | Find the ids, types and references that its rows allow. | [`survey`], [`keys`], [`cells`], [`references`] |
+//! | Find the ids, types and references that its rows allow. | [`survey`], [`keys`], [`cells`], [`epochs`], [`references`] |
 //! | Define the tables, and check and order all rows. | [`definition`], [`spool`], [`rehearsal`], [`graph`] |
 //! | Write the project file, the schema, the users and the records. | [`project`], [`target`], [`load`] |
 //!
@@ -13,6 +13,7 @@
 mod catalog;
 mod cells;
 mod definition;
+mod epochs;
 mod graph;
 mod keys;
 mod load;
@@ -46,7 +47,7 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
     let database = normalized(&asked.table);
     let target = Target::fetch(client, &database).await?;
     let mut project = Project::read(&database)?;
-    let plan = plan::make(&asked.source, &project, &target).map_err(|why| {
+    let plan = plan::make(&asked.source, &asked.times, &project, &target).map_err(|why| {
         Failure::Usage(output::one_line(&format!("{}: {why}. Nothing was written", asked.source.file.display())))
     })?;
     let tables = &plan.catalog.tables;

@@ -1,6 +1,8 @@
 //! What an import knows about the tables of a SQLite file. The parts of a table refer to its columns, and to other
 //! tables, by the names that the file gives them.
 
+use crate::file::dates::Order;
+use crate::file::epochs::Count;
 use serde_json::Value;
 use service_support_sql::file::Cell;
 use std::collections::{BTreeSet, HashMap};
@@ -26,6 +28,8 @@ pub struct Table {
     pub has_integer_ids: bool,
     /// The position of each row, by its id.
     pub rows: HashMap<String, usize>,
+    /// The keys that several rows have.
+    pub repeated_keys: BTreeSet<String>,
     /// The parts of the table that are not imported. They also become comments in the project file.
     pub omissions: Vec<String>,
     /// How names and values are read. These may quote values, so they stay out of the project file.
@@ -42,10 +46,18 @@ pub struct Column {
     pub is_mapped: bool,
     /// The JSON type that the column's declaration promises if its values are read plainly.
     pub promised: Option<&'static str>,
+    /// Whether the file declares no type for it, so that SQLite converts no value to compare it.
+    pub is_untyped: bool,
     /// The JSON types that its values have if they are read plainly.
     pub types: BTreeSet<&'static str>,
     /// The readings that fit all values so far, best first.
     pub readings: Vec<Reading>,
+    /// How its numbers count, if they are times.
+    pub count: Option<Count>,
+    /// The order of day and month, if its dates allow only one.
+    pub order: Option<Order>,
+    /// `nocase` or `rtrim`, if SQLite compares its texts in that way.
+    pub collation: Option<&'static str>,
     pub is_required: bool,
     pub allows_null: bool,
     pub empty_is_null: bool,
@@ -56,6 +68,8 @@ pub struct Column {
     pub stamp: Option<&'static str>,
     /// The new name of the table that the field refers to.
     pub reference: Option<(String, OnDelete)>,
+    /// The ids that its values refer to, where they are spelt differently, as `DE` is for `de` under `NOCASE`.
+    pub parents: HashMap<String, String>,
 }
 
 /// The way in which the cells of a column become values.
@@ -127,6 +141,10 @@ impl Table {
 }
 
 impl Column {
+    pub fn holds_times(&self) -> bool {
+        matches!(self.reading(), Reading::Date | Reading::Time)
+    }
+
     pub fn reading(&self) -> Reading {
         self.readings.first().copied().unwrap_or(Reading::Plain)
     }

@@ -7,7 +7,8 @@ use super::reader::Reader;
 use super::rehearsal::Rehearsal;
 use super::spool::{Order, Spool};
 use super::target::Target;
-use super::{catalog, definition, names, pocketbase, references, survey};
+use super::{catalog, definition, epochs, names, pocketbase, references, survey};
+use crate::file::epochs::Stated;
 use crate::file::{FileArgs, Record};
 use node_command::output;
 use serde_json::Value;
@@ -22,10 +23,11 @@ pub struct Plan {
     pub order: Order,
 }
 
-pub fn make(args: &FileArgs, project: &Project, target: &Target) -> Result<Plan, String> {
+pub fn make(args: &FileArgs, times: &[Stated], project: &Project, target: &Target) -> Result<Plan, String> {
     let (reader, converter) = (Reader::open(&args.file)?, Converter::new(args));
     let mut catalog = catalog::read(&reader)?;
     let collections = pocketbase::apply(&reader, &mut catalog)?;
+    epochs::assign(&mut catalog.tables, times)?;
     names::map(&mut catalog.tables, &args.map)?;
     let users = pocketbase::users::read(&reader, &collections, &mut catalog)?;
     let tables = &mut catalog.tables;
@@ -33,6 +35,7 @@ pub fn make(args: &FileArgs, project: &Project, target: &Target) -> Result<Plan,
         return Err("it has no tables. If it is a copy, also copy the file whose name ends in -wal".into());
     }
     names::assign(tables, &target.name);
+    references::keep_spelling_of_keys(tables);
 
     let mut definitions = existing_definitions(tables, project, target);
     let declared = field_types::compile(&definitions);

@@ -1,6 +1,6 @@
 //! Runs queries on a SQLite file.
 
-use super::model::Table;
+use super::model::{Column, Reading, Table};
 use node_command::linked;
 use serde_json::Value;
 use service_support_sql::file::{Cell, SqliteFile};
@@ -47,11 +47,52 @@ impl Reader {
         Ok(rows)
     }
 
-    /// Calls `visit` with the cells of each row, which come in the same order every time.
-    pub fn rows(&self, table: &Table, mut visit: impl FnMut(&[Cell]) -> Result<(), String>) -> Result<(), String> {
-        let columns: Vec<String> = table.columns.iter().map(|column| quoted(&column.source)).collect();
+    /// Calls `visit` with the cells of each row, which come in the same order every time. SQLite's binary JSON
+    /// becomes text.
+    pub fn rows(&self, table: &Table, visit: impl FnMut(&[Cell]) -> Result<(), String>) -> Result<(), String> {
+        let decoded = |column: &Column| match (quoted(&column.source), column.reading()) {
+            (name, Reading::Json | Reading::List) => {
+                format!("CASE WHEN typeof({name}) = 'blob' AND json_valid({name}, 8) THEN json({name}) ELSE {name} END")
+            }
+            (name, _) => name,
+        };
+        self.scan(table, decoded, visit)
+    }
+
+    /// Works like [`Reader::rows`], but decodes nothing.
+    pub fn stored_rows(&self, table: &Table, visit: impl FnMut(&[Cell]) -> Result<(), String>) -> Result<(), String> {
+        self.scan(table, |column| quoted(&column.source), visit)
+    }
+
+    fn scan(
+        &self,
+        table: &Table,
+        expression: impl Fn(&Column) -> String,
+        mut visit: impl FnMut(&[Cell]) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let columns: Vec<String> = table.columns.iter().map(expression).collect();
         let sql = format!("SELECT {} FROM {} NOT INDEXED", columns.join(", "), quoted(&table.source));
         self.file.each(&sql, &[], &mut visit).map_err(|why| format!("table {}: {why}", table.source))
+    }
+
+    /// Calls `visit` with each value of a column, and with the key of its parent in `target` or null. As for a foreign
+    /// key, the parent's affinity and collation apply. The keys are copied, because their own index may have an order
+    /// that only the file's application knows.
+    pub fn parents(
+        &self,
+        (table, column): (&Table, &Column),
+        target: &Table,
+        mut visit: impl FnMut(&Cell, &Cell) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let [children, value, parents, key] =
+            [&table.source, &column.source, &target.source, &target.key[0]].map(|name| quoted(name));
+        let sql = format!(
+            "WITH parent (key) AS MATERIALIZED (SELECT {key} FROM main.{parents} NOT INDEXED) \
+             SELECT child.{value}, parent.key FROM main.{children} AS child NOT INDEXED \
+             LEFT JOIN parent ON parent.key = +child.{value}"
+        );
+        let each = self.file.each(&sql, &[], &mut |cells| visit(&cells[0], &cells[1]));
+        each.map_err(|why| format!("table {}: {why}", table.source))
     }
 }
 

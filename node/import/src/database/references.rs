@@ -3,10 +3,24 @@
 use super::cells::{Converter, shown};
 use super::model::{ForeignKey, Index, OnDelete, Reading, Table};
 use super::reader::Reader;
-use std::collections::BTreeSet;
+use service_support_sql::file::Cell;
+use std::collections::{BTreeSet, HashMap};
 
 /// Each reference needs one of its table's 16 indexes, and so do integer ids.
 pub const INDEXES_MAX: usize = 15;
+
+/// A reference is spelt like the key in the file. A key that was rewritten as a time would no longer equal it in a join.
+pub fn keep_spelling_of_keys(tables: &mut [Table]) {
+    let keys = tables.iter().flat_map(|table| &table.foreign_keys);
+    let targets: BTreeSet<String> = keys.map(|key| key.target.to_ascii_lowercase()).collect();
+    for table in tables.iter_mut().filter(|table| targets.contains(&table.source.to_ascii_lowercase())) {
+        if let [key] = &table.key[..]
+            && let Some(at) = table.position(key).filter(|at| table.columns[*at].holds_times())
+        {
+            table.columns[at].readings.clear();
+        }
+    }
+}
 
 pub fn resolve(reader: &Reader, converter: &Converter, tables: &mut [Table]) -> Result<(), String> {
     for at in 0..tables.len() {
@@ -18,13 +32,20 @@ pub fn resolve(reader: &Reader, converter: &Converter, tables: &mut [Table]) -> 
                     continue;
                 }
             };
-            if let Some(remark) = dangling(reader, converter, &tables[at], position, target)? {
+            let Parents { spelt_otherwise, dangling } = parents(reader, converter, &tables[at], position, target)?;
+            if let Some(remark) = dangling {
                 tables[at].remarks.push(remark);
                 omit(&mut tables[at], &key, "some rows refer to rows that do not exist");
                 continue;
             }
             let target = target.name.clone();
-            let column = &mut tables[at].columns[position];
+            let Table { columns, remarks, .. } = &mut tables[at];
+            let column = &mut columns[position];
+            if let Some((value, id)) = spelt_otherwise.iter().min() {
+                remarks
+                    .push(format!("{}: {value:.40} becomes the id {id:.40}, and other values likewise", column.name));
+            }
+            column.parents = spelt_otherwise;
             // SQLite, too, refuses a deletion that would put null into a required column.
             let is_refused = key.on_delete == OnDelete::Unset && column.is_required;
             column.reference = Some((target, if is_refused { OnDelete::Restrict } else { key.on_delete }));
@@ -56,25 +77,37 @@ fn target_of<'a>(tables: &'a [Table], table: &Table, key: &ForeignKey) -> Result
     Ok((position.ok_or("the column has another foreign key")?, target))
 }
 
-/// Describes the values of a column that are not ids of `target`, if there are any.
-fn dangling(
+/// What the values of a foreign key refer to.
+struct Parents {
+    /// The ids that differ from the values that refer to them.
+    spelt_otherwise: HashMap<String, String>,
+    /// A description of the values that refer to no single row, if there are any.
+    dangling: Option<String>,
+}
+
+fn parents(
     reader: &Reader,
     converter: &Converter,
     table: &Table,
     position: usize,
     target: &Table,
-) -> Result<Option<String>, String> {
+) -> Result<Parents, String> {
     let column = &table.columns[position];
-    let (mut count, mut first) = (0u64, None);
-    reader.rows(table, |cells| {
-        let cell = &cells[position];
-        if !converter.is_null(column, cell) && !converter.id(cell).is_ok_and(|id| target.rows.contains_key(&id)) {
-            count += 1;
-            first.get_or_insert_with(|| shown(cell));
+    let (mut spelt_otherwise, mut count, mut first) = (HashMap::new(), 0u64, None);
+    let is_id = |id: &String| target.rows.contains_key(id) && !target.repeated_keys.contains(id);
+    reader.parents((table, column), target, |cell: &Cell, key: &Cell| {
+        match converter.id(cell).ok().zip(converter.id(key).ok().filter(is_id)) {
+            _ if converter.is_null(column, cell) => {}
+            Some((value, id)) => spelt_otherwise.extend((value != id).then_some((value, id))),
+            None => {
+                count += 1;
+                first.get_or_insert_with(|| shown(cell));
+            }
         }
         Ok(())
     })?;
-    Ok(first.map(|first| format!("{}: {} lacks {count} of the values, such as {first}", column.name, target.name)))
+    let describe = |first| format!("{}: {} lacks {count} of the values, such as {first}", column.name, target.name);
+    Ok(Parents { spelt_otherwise, dangling: first.map(describe) })
 }
 
 /// `db` lets no reference block the deletion of a user. A cascade would delete records that the old system kept, so

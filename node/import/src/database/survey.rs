@@ -1,10 +1,11 @@
 //! Reads all rows of a table to find its ids, and a type for each column. SQLite does not enforce declared types, so a
 //! column gets its declared type only if every value fits it.
 
-use super::cells::{Converter, MILLISECONDS, SECONDS, shown};
+use super::cells::{Converter, shown};
 use super::keys::Ids;
 use super::model::{Column, Index, Reading, Table};
 use super::reader::Reader;
+use crate::file::{dates, only};
 use serde_json::Value;
 use service_support_query::field_types::{Kind, TableTypes};
 use service_support_sql::file::Cell;
@@ -25,8 +26,7 @@ struct Findings {
     misfit: Option<String>,
     types: BTreeSet<&'static str>,
     has_null: bool,
-    has_seconds: bool,
-    has_milliseconds: bool,
+    has_empty_text: bool,
     has_other_choice: bool,
     /// The remarks that apply if the values are read plainly.
     remarks: BTreeSet<&'static str>,
@@ -41,21 +41,20 @@ pub fn run(
     table: &mut Table,
     declared: Option<&TableTypes>,
 ) -> Result<(), String> {
+    let ids = ids_and_date_orders(reader, converter, table)?;
     let start = |column: &Column| {
-        let is_time = matches!(column.reading(), Reading::Date | Reading::Time);
-        let readings = if is_time && converter.notation.is_literal { vec![] } else { column.readings.clone() };
+        let readings =
+            if column.holds_times() && converter.notation.is_literal { vec![] } else { column.readings.clone() };
         Findings { readings, ..Findings::default() }
     };
     let mut all: Vec<Findings> = table.columns.iter().map(start).collect();
-    let mut ids = Ids::new();
     reader.rows(table, |cells| {
-        ids.add(table, cells, converter);
         for ((findings, column), cell) in all.iter_mut().zip(&table.columns).zip(cells) {
             findings.add(column, cell, converter);
         }
         Ok(())
     })?;
-    settle_key(table, ids, declared);
+    settle_key(table, ids, declared, &mut all);
     for (column, mut findings) in table.columns.iter_mut().zip(all).filter(|(column, _)| column.name != "id") {
         if let Some(reading) = declared.and_then(|types| reading_of(types.get(&column.name)?.kind(), column)) {
             findings.readings = vec![reading];
@@ -65,6 +64,22 @@ pub fn run(
         }
     }
     Ok(())
+}
+
+/// Returns the ids of the rows, and notes for each column in which order it writes day and month.
+fn ids_and_date_orders(reader: &Reader, converter: &Converter, table: &mut Table) -> Result<Ids, String> {
+    let (mut ids, mut orders) = (Ids::new(), vec![BTreeSet::new(); table.columns.len()]);
+    reader.stored_rows(table, |cells| {
+        ids.add(table, cells, converter);
+        for ((orders, column), cell) in orders.iter_mut().zip(&table.columns).zip(cells) {
+            if let (Cell::Text(text), true) = (cell, column.holds_times()) {
+                orders.extend(dates::evidence(String::from_utf8_lossy(text).trim()));
+            }
+        }
+        Ok(())
+    })?;
+    table.columns.iter_mut().zip(orders).for_each(|(column, orders)| column.order = only(orders));
+    Ok(ids)
 }
 
 fn reading_of(kind: Kind, column: &Column) -> Option<Reading> {
@@ -80,8 +95,9 @@ fn reading_of(kind: Kind, column: &Column) -> Option<Reading> {
     })
 }
 
-/// Decides whether a key of one column is stored only as the id, or also as a field.
-fn settle_key(table: &mut Table, ids: Ids, declared: Option<&TableTypes>) {
+/// Decides whether a key of one column also stays a field. Otherwise a query that names it could silently read another
+/// table's column of that name.
+fn settle_key(table: &mut Table, ids: Ids, declared: Option<&TableTypes>, findings: &mut [Findings]) {
     if ids.has_hashes() {
         table.remarks.push("rows without a usable key get ids that are made from their values".into());
     } else if let [key] = &table.key[..]
@@ -91,18 +107,24 @@ fn settle_key(table: &mut Table, ids: Ids, declared: Option<&TableTypes>) {
         table.has_integer_ids = if ids.rows.is_empty() { column.promised == Some("integer") } else { ids.are_integers };
         let mut foreign = table.foreign_keys.iter().flat_map(|foreign| &foreign.columns);
         let is_foreign = foreign.any(|name| name.eq_ignore_ascii_case(key));
-        let is_declared = declared.is_some_and(|types| types.get(&column.name).is_some());
         // An id would not compare as a time or as a fraction.
         let has_other_type = !column.readings.is_empty() || (column.promised == Some("number") && !ids.are_integers);
-        if !(is_foreign || is_declared || has_other_type || column.is_mapped) {
-            column.name = "id".into();
-            column.readings = vec![Reading::Id];
-        } else {
+        let has_own_name = !["id", "_id"].iter().any(|id| id.eq_ignore_ascii_case(key));
+        let is_wanted = declared.map_or(has_own_name, |types| types.get(&column.name).is_some());
+        if is_wanted || is_foreign || has_other_type || column.is_mapped {
+            // A new record has its id instead.
+            column.is_required &= is_foreign || has_other_type;
+            if findings[at].remarks.contains(BLOBS) {
+                findings[at].readings = vec![Reading::Id];
+            }
             // SQLite lists no index for an `INTEGER PRIMARY KEY`.
             table.indexes.push(Index { is_unique: true, ..Index::of(std::slice::from_ref(&column.source)) });
+        } else {
+            column.name = "id".into();
+            column.readings = vec![Reading::Id];
         }
     }
-    table.rows = ids.rows;
+    (table.rows, table.repeated_keys) = (ids.rows, ids.repeated_keys);
 }
 
 impl Findings {
@@ -120,28 +142,18 @@ impl Findings {
         };
         self.types.insert(kind);
         self.remarks.extend(remark);
-        self.examples[usize::from(kind != "string")].get_or_insert_with(|| cell.clone());
-        self.readings.retain(|reading| converter.read(*reading, cell).map_err(|why| self.misfit = Some(why)).is_ok());
-        self.check_unit(cell);
+        if matches!(cell, Cell::Text(text) if text.is_empty()) {
+            self.has_empty_text = true;
+        } else {
+            self.examples[usize::from(kind != "string")].get_or_insert_with(|| cell.clone());
+        }
+        let mut fits =
+            |reading: &Reading| converter.read(column, *reading, cell).map_err(|why| self.misfit = Some(why));
+        self.readings.retain(|reading| fits(reading).is_ok());
         if !column.choices.is_empty() {
             let value = converter.value(column, cell).unwrap_or_default();
             let items = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
             self.has_other_choice |= items.iter().any(|item| !column.choices.contains(item));
-        }
-    }
-
-    /// Among milliseconds, a number that looks like seconds can also be a time early in 1970, such as a date of birth.
-    fn check_unit(&mut self, cell: &Cell) {
-        let number = match cell {
-            Cell::Integer(number) => *number as f64,
-            Cell::Real(number) => *number,
-            _ => return,
-        };
-        self.has_seconds |= SECONDS.contains(&number);
-        self.has_milliseconds |= MILLISECONDS.contains(&number);
-        if self.has_seconds && self.has_milliseconds && self.readings.contains(&Reading::Time) {
-            self.readings.clear();
-            self.misfit = Some("some numbers look like seconds, and others like milliseconds".into());
         }
     }
 
@@ -161,6 +173,9 @@ impl Findings {
         column.readings = self.readings;
         column.allows_null |= self.has_null;
         column.types = self.types.into_iter().chain(column.promised).collect();
+        if column.is_untyped {
+            column.types.extend(["number", "string"]);
+        }
         if column.types.contains("number") {
             column.types.remove("integer");
         }
@@ -170,13 +185,15 @@ impl Findings {
         match column.reading() {
             Reading::Plain => {
                 remarks.extend(self.remarks.into_iter().map(String::from));
-                if column.types.len() > 1 {
+                if column.types.len() > 1 && !column.is_untyped {
                     remarks.push("the field allows both numbers and text, so that each value keeps its type".into());
                 } else if column.promised == Some("integer") && column.types.contains("number") {
                     remarks.push("the field allows any number, because not all values are integers".into());
                 }
             }
             Reading::Date | Reading::Time => {
+                column.allows_null |= self.has_empty_text;
+                remarks.extend(self.has_empty_text.then(|| "an empty text is read as null".into()));
                 remarks.extend(self.examples.iter().flatten().filter_map(|cell| time_remark(column, cell, converter)));
             }
             _ => {}

@@ -2,16 +2,18 @@
 //!
 //! The `csv` crate accepts every input, so a quote that is never closed would silently swallow the rest of the file.
 
+use super::fields::Kind;
 use super::text::{ROW_BYTES_MAX, Text};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// The header is looked for among this many rows.
-const HEAD_ROWS: usize = 20;
+pub const HEAD_ROWS: usize = 20;
 pub const COLUMNS_MAX: usize = 1000;
 /// A spreadsheet runs a cell that begins with one of these as a formula, so an export puts an apostrophe before it. The
 /// apostrophe is in the list too, so that an import can tell that guard from an apostrophe in the text.
 const GUARDED: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\''];
 
+#[derive(Default)]
 pub struct Cell {
     /// The text, without the spaces around an unquoted cell and without the apostrophe that an export adds to disable
     /// formulas.
@@ -19,6 +21,10 @@ pub struct Cell {
     /// The text with those spaces and that apostrophe, if it has any.
     pub literal: Option<String>,
     pub is_quoted: bool,
+    /// The type that a workbook gives the cell.
+    pub kind: Option<Kind>,
+    /// Why a workbook's cell has no value.
+    pub problem: Option<String>,
 }
 
 pub struct Row {
@@ -61,6 +67,10 @@ pub fn row(text: &mut Text, delimiter: u8) -> Result<Option<Row>, String> {
         }
     }
     Ok(None)
+}
+
+pub fn rows(text: &mut Text, delimiter: u8) -> impl Iterator<Item = Result<Row, String>> {
+    std::iter::from_fn(move || row(text, delimiter).transpose())
 }
 
 /// Reads a cell and the byte that ends it.
@@ -109,20 +119,52 @@ fn cell(text: &mut Text, delimiter: u8, room: &mut usize) -> Result<(Cell, Optio
         literal.get_or_insert_with(|| content.clone());
         content.remove(0);
     }
-    Ok((Cell { text: content, literal, is_quoted: quoted.is_some() }, end))
+    Ok((Cell { text: content, literal, is_quoted: quoted.is_some(), ..Cell::default() }, end))
 }
 
-/// The delimiter of a file, and the row that names its columns.
+/// The row that names the columns.
 pub struct Header {
-    pub delimiter: u8,
     pub row: Row,
     /// The lines of the rows above it, such as a title.
     pub above: Vec<u64>,
 }
 
-/// Finds the header: the row with the most known names, or else the first row that is more than half filled.
-pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -> bool) -> Result<Header, String> {
-    let (mut best, mut first_error) = (None, None);
+/// How well a header fits: the number of its known names, whether there are several columns, the number of rows of the
+/// usual width, and that width.
+type Fit = (usize, bool, usize, usize);
+
+impl Header {
+    /// Chooses the row with the most known names, or else the first row that is more than half filled. In a workbook,
+    /// where a single note can widen all rows, two values are enough.
+    pub fn among(mut rows: Vec<Row>, is_known: impl Fn(&str) -> bool) -> Option<(Fit, Header)> {
+        let widths = || rows.iter().map(|row| row.cells.len());
+        let (alike, width) = widths().map(|width| (widths().filter(|other| *other == width).count(), width)).max()?;
+        let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
+        let most = rows.iter().map(known).max().unwrap_or(0);
+        // pandas leaves the heading of its index column empty. A title can look the same, but names follow it.
+        let has_number = |row: &Row| row.filled().any(|text| text.parse::<f64>().is_ok());
+        let precedes_values = |row: &Row| rows.iter().find(|next| next.line > row.line).is_some_and(has_number);
+        let has_index = |row: &Row| {
+            row.cells[0].text.is_empty()
+                && row.filled().count() + 1 == width
+                && (known(row) > 0 || precedes_values(row))
+        };
+        let is_of_workbook = |row: &Row| row.cells[0].kind.is_some() && row.filled().count() > 1;
+        let is_filled = |row: &Row| row.filled().count() * 2 > width || has_index(row) || is_of_workbook(row);
+        let is_header = |row: &Row| if most > 1 { known(row) == most } else { is_filled(row) };
+        let at = rows.iter().position(is_header).unwrap_or(0);
+        let (fit, above) =
+            ((known(&rows[at]), width > 1, alike, width), rows[..at].iter().map(|row| row.line).collect());
+        Some((fit, Header { row: rows.swap_remove(at), above }))
+    }
+}
+
+/// Finds the delimiter under which the header fits best, and that header.
+pub fn header(
+    open: impl Fn() -> Result<Text, String>,
+    is_known: impl Fn(&str) -> bool,
+) -> Result<(u8, Header), String> {
+    let (mut best, mut first_error) = (None::<((bool, Fit), u8, Header)>, None);
     for delimiter in DELIMITERS {
         let (mut text, mut rows) = (open()?, vec![]);
         while rows.len() < HEAD_ROWS {
@@ -138,28 +180,12 @@ pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -
         // Excel reads a first line `sep=;` as the name of the delimiter.
         let named = rows.first().and_then(|row| row.cells[0].text.strip_prefix("sep=")).map(str::is_empty);
         rows.drain(..usize::from(named.is_some()));
-        let widths = || rows.iter().map(|row| row.cells.len());
-        let counted = widths().map(|width| (widths().filter(|other| *other == width).count(), width));
-        let Some((alike, width)) = counted.max() else { continue };
-        let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
-        let most = rows.iter().map(known).max().unwrap_or(0);
-        // pandas leaves the heading of its index column empty. A title can look the same, but names follow it.
-        let has_number = |row: &Row| row.filled().any(|text| text.parse::<f64>().is_ok());
-        let precedes_values = |row: &Row| rows.iter().find(|next| next.line > row.line).is_some_and(has_number);
-        let has_index = |row: &Row| {
-            row.cells[0].text.is_empty()
-                && row.filled().count() + 1 == width
-                && (known(row) > 0 || precedes_values(row))
-        };
-        let is_filled = |row: &Row| row.filled().count() * 2 > width || has_index(row);
-        let is_header = |row: &Row| if most > 1 { known(row) == most } else { is_filled(row) };
-        let at = rows.iter().position(is_header).unwrap_or(0);
-        let rank = (named == Some(true), known(&rows[at]), width > 1, alike, width);
-        if best.as_ref().is_none_or(|(best, _)| rank > *best) {
-            let above = rows[..at].iter().map(|row| row.line).collect();
-            best = Some((rank, Header { delimiter, row: rows.swap_remove(at), above }));
+        let Some((fit, header)) = Header::among(rows, &is_known) else { continue };
+        let rank = (named == Some(true), fit);
+        if best.as_ref().is_none_or(|(best, ..)| rank > *best) {
+            best = Some((rank, delimiter, header));
         }
     }
-    let (_, header) = best.ok_or_else(|| first_error.unwrap_or_else(|| "the file is empty".into()))?;
-    header.row.check_width().map(|()| header)
+    let (_, delimiter, header) = best.ok_or_else(|| first_error.unwrap_or_else(|| "the file is empty".into()))?;
+    header.row.check_width().map(|()| (delimiter, header))
 }

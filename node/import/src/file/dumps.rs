@@ -4,6 +4,7 @@ use super::FileFormat;
 use super::fields::Fields;
 use super::parsed::Record;
 use serde_json::Value;
+use service_support_common::workbook;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -32,6 +33,11 @@ pub const TO_ROWS: &str = "to_entries[] | .value + {id: .key}";
 
 pub fn is_sqlite(path: &Path) -> bool {
     head(path).starts_with(SQLITE_MAGIC)
+}
+
+pub fn is_workbook(path: &Path) -> bool {
+    let head = head(path);
+    head.starts_with(workbook::MAGIC) || head.starts_with(workbook::OLD_MAGIC)
 }
 
 /// Returns the start of a regular file. Those who read the rest report why it cannot be read.

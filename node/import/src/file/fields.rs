@@ -117,8 +117,9 @@ impl Fields {
         all.extend(declared.dropped.iter().map(|name| Field::new(name, None)));
         let has_schema = all.len() > 1;
         // A vector is stored beside its record, so the JSON Schema need not list it.
-        if let Some(name) = declared.vector_field().filter(|name| types.get(name).is_none()) {
-            all.push(Field { allows_null: true, ..Field::new(name, Some(Kind::List)) });
+        if let Some(name) = declared.vector_field() {
+            all.retain(|field| field.name != name);
+            all.push(Field { allows_null: true, item_kind: Some(Kind::Number), ..Field::new(name, Some(Kind::List)) });
         }
         for field in std::mem::take(&mut all) {
             // A column with an old spelling of the current name must match that name, which stays valid.
@@ -154,6 +155,10 @@ impl Fields {
         let (_, to, is_seen) = self.renamed.iter().find(|(from, ..)| names(from))?;
         is_seen.set(true);
         Some(to)
+    }
+
+    pub fn knows(&self, column: &str) -> bool {
+        self.renamed(column).is_some() || self.find(column).is_some()
     }
 
     /// Returns a column that `--map` names but that has not been seen in the file.

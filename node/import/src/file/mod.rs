@@ -1,10 +1,11 @@
-//! Reads records from a file of CSV, JSON or JSON lines, in memory that does not grow with the file. The file is read
-//! several times, so it must be a regular file.
+//! Reads records from a workbook, or from a file of CSV, JSON or JSON lines. Memory does not grow with the file, except
+//! for the texts of a workbook. The file is read several times, so it must be a regular file.
 
 mod arrays;
 pub mod csv;
 pub mod dates;
 pub mod dumps;
+pub mod epochs;
 pub mod fields;
 mod firebase;
 mod json;
@@ -15,12 +16,15 @@ mod sheet;
 mod tests;
 mod text;
 mod values;
+mod workbook;
 
 pub use parsed::{Item, Parsed, Record, Warnings};
+pub use sheet::only;
 pub use values::Notation;
 
 use charset::{Encoding, UTF_8};
 use clap::{Args, ValueEnum};
+use csv::Header;
 use fields::{Field, Fields};
 use indicatif::ProgressBar;
 use jiff::tz::TimeZone;
@@ -30,6 +34,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use text::Text;
+use workbook::Workbook;
 
 const RENAMED: &str = "the key is imported as the field with a similar name";
 
@@ -54,8 +59,11 @@ impl FileFormat {
 /// A file, and how to read it.
 #[derive(Args, Default)]
 pub struct FileArgs {
-    /// A file of CSV, JSON or JSON lines
+    /// An .xlsx workbook, or a file of CSV, JSON or JSON lines
     pub file: PathBuf,
+    /// The sheet of a workbook that has several
+    #[arg(long, value_name = "NAME")]
+    pub sheet: Option<String>,
     /// The file's format [default: by its extension or content]
     #[arg(long)]
     format: Option<FileFormat>,
@@ -110,13 +118,60 @@ fn zone(name: &str) -> Result<TimeZone, &'static str> {
     known.ok_or("expected a name such as UTC or Europe/Berlin")
 }
 
+enum Layout {
+    Json,
+    /// The columns, and the delimiter.
+    Csv(Sheet, u8),
+    Workbook(Sheet, Workbook),
+}
+
+impl Layout {
+    fn of_workbook(args: &FileArgs, fields: &Fields, notation: &mut Notation) -> Result<Layout, String> {
+        let workbook = Workbook::open(&args.file, args.sheet.as_deref().unwrap_or_default())?;
+        let head = workbook.rows()?.take(csv::HEAD_ROWS).collect::<Result<_, _>>()?;
+        let (_, header) = Header::among(head, |column| fields.knows(column)).ok_or("the sheet is empty")?;
+        let mut sheet = Sheet::new(header, fields)?;
+        sheet.check_headings(workbook.rows()?)?;
+        notation.prefers_point = false;
+        sheet.survey(workbook.rows()?, notation)?;
+        Ok(Layout::Workbook(sheet, workbook))
+    }
+
+    /// Also notes the file's format in `args`.
+    fn of_text(
+        args: &mut FileArgs,
+        fields: &Fields,
+        notation: &mut Notation,
+        bar: &ProgressBar,
+    ) -> Result<Layout, String> {
+        let open = |bar: ProgressBar| Text::open(&args.file, args.encoding, bar);
+        let format = match args.format.or(FileFormat::of(&args.file)) {
+            Some(format) => format,
+            None if matches!(open(ProgressBar::hidden())?.skip_space()?, Some(b'[' | b'{')) => FileFormat::Json,
+            None => FileFormat::Csv,
+        };
+        if format == FileFormat::Csv {
+            let (delimiter, header) = csv::header(|| open(ProgressBar::hidden()), |column| fields.knows(column))?;
+            let mut sheet = Sheet::new(header, fields)?;
+            notation.prefers_point = delimiter != b';';
+            sheet.survey(csv::rows(&mut open(bar.clone())?, delimiter), notation)?;
+            return Ok(Layout::Csv(sheet, delimiter));
+        }
+        if notation.order.is_none() && !notation.is_literal && fields.has_dates() {
+            notation.order = order_of_dates(&mut open(bar.clone())?, format, fields)?;
+            notation.is_order_inferred = notation.order.is_some();
+        }
+        args.format = Some(format);
+        Ok(Layout::Json)
+    }
+}
+
 /// A file whose layout is known.
 pub struct Source {
     args: FileArgs,
     fields: Fields,
     notation: Notation,
-    /// The columns, if the file is CSV.
-    sheet: Option<Sheet>,
+    layout: Layout,
     /// The encoding in which the file was last read to its end.
     encoding: Cell<&'static Encoding>,
     bar: ProgressBar,
@@ -133,29 +188,21 @@ impl Source {
             return Err("this is not a regular file: save the rows to a file first".into());
         }
         bar.set_length(metadata.len());
-        let open = |bar: ProgressBar| Text::open(&args.file, args.encoding, bar);
-        let format = match args.format.or(FileFormat::of(&args.file)) {
-            Some(format) => format,
-            None if matches!(open(ProgressBar::hidden())?.skip_space()?, Some(b'[' | b'{')) => FileFormat::Json,
-            None => FileFormat::Csv,
-        };
         let mut notation = Notation { checks_times: !fields.are_users, ..args.notation() };
-        let mut sheet = None;
-        if format == FileFormat::Csv {
-            let is_known = |column: &str| fields.renamed(column).is_some() || fields.find(column).is_some();
-            let header = csv::header(|| open(ProgressBar::hidden()), is_known)?;
-            sheet.insert(Sheet::new(header, &fields)?).survey(&mut open(bar.clone())?, &mut notation)?;
-        } else if notation.order.is_none() && !notation.is_literal && fields.has_dates() {
-            notation.order = order_of_dates(&mut open(bar.clone())?, format, &fields)?;
-            notation.is_order_inferred = notation.order.is_some();
-        }
-        args.format = Some(format);
-        Ok(Source { args, fields, notation, sheet, encoding: Cell::new(UTF_8), bar })
+        let layout = match dumps::is_workbook(&args.file) {
+            true => Layout::of_workbook(&args, &fields, &mut notation)?,
+            false if args.sheet.is_some() => return Err("--sheet applies only to a workbook".into()),
+            false => Layout::of_text(&mut args, &fields, &mut notation, &bar)?,
+        };
+        Ok(Source { args, fields, notation, layout, encoding: Cell::new(UTF_8), bar })
     }
 
     /// Describes how the file is interpreted, so that the user can notice a wrong guess.
     pub fn remarks(&self) -> Vec<String> {
-        let mut remarks = self.sheet.as_ref().map(Sheet::remarks).unwrap_or_default();
+        let mut remarks = match &self.layout {
+            Layout::Csv(sheet, _) | Layout::Workbook(sheet, _) => sheet.remarks(),
+            Layout::Json => vec![],
+        };
         if self.encoding.get() != UTF_8 {
             remarks.push(format!("the file is read as {}", self.encoding.get().name()));
         }
@@ -172,10 +219,13 @@ impl Source {
     /// Calls `visit` with the line of each row, and with its record or the reason why it has none.
     pub fn each(&self, visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
         self.bar.set_position(0);
+        if let Layout::Workbook(sheet, workbook) = &self.layout {
+            return sheet.records(workbook.rows()?, &self.notation, visit);
+        }
         let mut text = Text::open(&self.args.file, self.args.encoding, self.bar.clone())?;
-        match &self.sheet {
-            Some(sheet) => sheet.records(&mut text, &self.notation, visit)?,
-            None => self.each_object(&mut text, visit)?,
+        match &self.layout {
+            Layout::Csv(sheet, delimiter) => sheet.records(csv::rows(&mut text, *delimiter), &self.notation, visit)?,
+            _ => self.each_object(&mut text, visit)?,
         }
         self.encoding.set(text.encoding());
         Ok(())

@@ -1,14 +1,17 @@
-//! Turns the rows of a CSV file into records. A first pass over the file finds the type of each column, and how the file
+//! Turns the rows of a CSV file or a workbook into records. A first pass over the file finds the type of each column, and how the file
 //! writes numbers and dates.
 
-use super::csv::{self, Header, Row};
+use super::csv::{Header, Row};
 use super::dates;
 use super::fields::{Field, Fields, Kind};
 use super::numbers::{self, Mark};
 use super::parsed::{Item, Parsed};
-use super::text::Text;
 use super::values::{self, Notation};
 use std::collections::BTreeSet;
+
+pub trait Rows: Iterator<Item = Result<Row, String>> {}
+
+impl<T: Iterator<Item = Result<Row, String>>> Rows for T {}
 
 pub struct Sheet {
     header: Header,
@@ -23,7 +26,7 @@ impl Sheet {
     pub fn new(header: Header, fields: &Fields) -> Result<Sheet, String> {
         let (mut columns, line) = (Vec::<Option<Field>>::new(), header.row.line);
         for (at, cell) in header.row.cells.iter().enumerate() {
-            let (heading, unnamed) = (cell.text.trim(), format!("column_{}", at + 1));
+            let (heading, unnamed) = (cell.text.trim(), unnamed(at));
             let column = if heading.is_empty() { &unnamed } else { heading };
             let field = match super::field_of(fields, column) {
                 Err(_) if heading.is_empty() => Some(Field::new(column, None)),
@@ -46,12 +49,11 @@ impl Sheet {
 
     /// Reads the whole file to infer the unknown column types, and the decimal mark and date order if `notation` does
     /// not set them.
-    pub fn survey(&mut self, text: &mut Text, notation: &mut Notation) -> Result<(), String> {
-        notation.prefers_point = self.header.delimiter != b';';
+    pub fn survey(&mut self, rows: impl Rows, notation: &mut Notation) -> Result<(), String> {
         let allows_comma = !notation.prefers_point || notation.mark == Some(Mark::Comma);
         let mut seen = vec![(None, BTreeSet::new()); self.columns.len()];
         let (mut orders, mut last_line) = (BTreeSet::new(), 0);
-        self.rows(text, |row| {
+        self.rows(rows, |row| {
             last_line = row.line;
             if self.problem(&row).is_some() {
                 return Ok(());
@@ -59,9 +61,10 @@ impl Sheet {
             for ((cell, field), (guessed, marks)) in row.cells.iter().zip(&self.columns).zip(&mut seen) {
                 let text = notation.text_of(cell).filter(|text| !text.is_empty());
                 let (Some(field), Some(text)) = (field, text) else { continue };
-                let kind = field.kind.unwrap_or_else(|| values::guess(text, allows_comma));
+                let kind = field.kind.or(cell.kind).unwrap_or_else(|| values::guess(text, allows_comma));
                 *guessed = Some(if guessed.is_none_or(|earlier| earlier == kind) { kind } else { Kind::Text });
                 match kind {
+                    _ if cell.kind == Some(Kind::Number) => {}
                     Kind::Integer | Kind::Number => marks.extend(numbers::evidence(cell.text.trim())),
                     Kind::Date | Kind::Instant => orders.extend(dates::evidence(cell.text.trim())),
                     _ => {}
@@ -82,6 +85,25 @@ impl Sheet {
         Ok(())
     }
 
+    /// Fails if a column other than the first has values but no heading, because the header may then be a title.
+    pub fn check_headings(&self, rows: impl Rows) -> Result<(), String> {
+        let lacks_heading = |at: &usize| {
+            let is_unmapped = self.columns[*at].as_ref().is_some_and(|field| field.name == unnamed(*at));
+            is_unmapped && self.header.row.cells[*at].text.trim().is_empty()
+        };
+        let columns: Vec<usize> = (1..self.columns.len()).filter(lacks_heading).collect();
+        self.rows(rows, |row| match columns.iter().find(|at| !row.cells[**at].text.trim().is_empty()) {
+            Some(at) => Err(format!(
+                "line {} has a value in a column that line {} does not name. Delete any title above the header, name the \
+                 column, or leave it out with --map {}=",
+                row.line,
+                self.header.row.line,
+                unnamed(*at)
+            )),
+            None => Ok(()),
+        })
+    }
+
     /// Returns notes for the user on how the file is interpreted.
     pub fn remarks(&self) -> Vec<String> {
         let above = self.header.above.iter().map(|line| format!("line {line} is above the header, and is left out"));
@@ -92,15 +114,16 @@ impl Sheet {
 
     pub fn records(
         &self,
-        text: &mut Text,
+        rows: impl Rows,
         notation: &Notation,
         mut visit: impl FnMut(u64, Item) -> Result<(), String>,
     ) -> Result<(), String> {
-        self.rows(text, |row| visit(row.line, self.record(row, notation)))
+        self.rows(rows, |row| visit(row.line, self.record(row, notation)))
     }
 
-    fn rows(&self, text: &mut Text, mut visit: impl FnMut(Row) -> Result<(), String>) -> Result<(), String> {
-        while let Some(row) = csv::row(text, self.header.delimiter)? {
+    fn rows(&self, rows: impl Rows, mut visit: impl FnMut(Row) -> Result<(), String>) -> Result<(), String> {
+        for row in rows {
+            let row = row?;
             row.check_width()?;
             if row.line > self.header.row.line {
                 visit(row)?;
@@ -130,12 +153,22 @@ impl Sheet {
         let mut parsed = Parsed::default();
         for (cell, field) in row.cells.iter().zip(&self.columns) {
             let Some(field) = field else { continue };
+            if let Some(problem) = &cell.problem {
+                return Err(format!("{}: the cell {problem}", field.name));
+            }
+            // A workbook's own numbers have a point, whatever its texts have.
+            let with_point = (cell.kind == Some(Kind::Number)).then(|| notation.with_point());
+            let notation = with_point.as_ref().unwrap_or(notation);
             let Some(value) = notation.cell(field, cell, &mut parsed)? else { continue };
             parsed.retyped.extend(notation.retyped(&cell.text, &value).map(|other| (field.name.clone(), other)));
             parsed.record.insert(field.name.clone(), value);
         }
         Ok(parsed)
     }
+}
+
+fn unnamed(at: usize) -> String {
+    format!("column_{}", at + 1)
 }
 
 pub fn only<T: Ord>(mut seen: BTreeSet<T>) -> Option<T> {

@@ -101,7 +101,6 @@ fn a_broken_file_is_refused_as_a_whole() {
         ("a.csv", b"id,Zip,zip\n", "line 1: two columns map to the field \"zip\""),
         ("a.csv", b"id,zip,colour\n", "line 1: there is no field \"colour\""),
         ("a.csv", b" \n", "the file is empty"),
-        ("a.xlsx", b"PK\x03\x04", "this is a workbook"),
         ("a.json", b"[{\"id\":\"a\"},\n{\"id\":\nNaN}]", "line 3: invalid JSON"),
         ("a.json", b"[{\"id\":\"a\"},\n", "line 2: the file ends before the array does"),
         ("a.json", b"{\"page\":1,\"items\":[{\"id\":\"a\"}]}", "the file is one object, not a list"),

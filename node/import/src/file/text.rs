@@ -23,9 +23,6 @@ impl Text {
         let mut head = vec![];
         open()?.take(8).read_to_end(&mut head).map_err(|why| why.to_string())?;
         match head[..] {
-            [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => {
-                Err("this is a workbook or an archive: save the sheet as CSV, or unpack the file".into())
-            }
             [0x1f, 0x8b, ..] => Err("this file is compressed: unpack it with gunzip".into()),
             _ if encoding.is_none() && charset::is_binary(&head) => {
                 Err("this is binary data, or UTF-16 without a byte order mark, which needs --encoding utf-16le".into())

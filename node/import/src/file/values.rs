@@ -48,6 +48,10 @@ pub struct Notation {
 type Converted = Result<Option<Value>, String>;
 
 impl Notation {
+    pub fn with_point(&self) -> Notation {
+        Notation { mark: Some(Mark::Point), ..self.clone() }
+    }
+
     /// Returns the text of a cell, or `None` if `--null` names it.
     pub fn text_of<'a>(&self, cell: &'a Cell) -> Option<&'a str> {
         let text = cell.literal.as_ref().filter(|_| self.is_literal).unwrap_or(&cell.text);

@@ -72,6 +72,9 @@ pub struct Options {
     /// The engine that answers `db.Sql`. Without one, the node refuses that call.
     #[doc(hidden)]
     pub sql_engine: Option<service_support_sql::SqlEngine>,
+    /// The reader behind `db.ReadWorkbook`. Without one, the node refuses that call.
+    #[doc(hidden)]
+    pub workbook_reader: Option<service_support_common::workbook::WorkbookReader>,
     /// How long a stopping node goes on serving while `/readyz` fails. By default it is 8 seconds if `/readyz` is being
     /// polled outside dev mode, and otherwise zero.
     pub shutdown_delay: Option<Duration>,

@@ -163,6 +163,7 @@ async fn stages(
         engine.0.set_memory_budget(budget.memory_bytes);
         node.resources.insert(Arc::new(engine.clone()));
     }
+    options.workbook_reader.iter().for_each(|reader| node.resources.insert(Arc::new(*reader)));
     budget.provide(&node.resources);
     let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);

@@ -13,6 +13,8 @@ use serde_json::Value;
 /// How many nested `$ref`s, optional types and lists are unwrapped in a schema. The bound is needed because a type may
 /// contain itself.
 const INDIRECTIONS_MAX: usize = 8;
+/// The keyword of a field such as a secret, for which a file of one line loses the line end that an editor adds.
+const DROPS_LINE_END: &str = "x-commons-drops-line-end";
 
 /// Returns the value of the field at the dotted `path` of a request with this JSON `schema`, when `file` is sent for it.
 ///
@@ -22,15 +24,23 @@ pub fn field_value(schema: &Value, path: &str, file: &[u8]) -> String {
     if takes_base64(schema, path) || charset::is_binary(file) {
         return STANDARD.encode(file);
     }
-    charset::decode(&vcard::with_whole_characters(file), None).into_owned()
+    let text = charset::decode(&vcard::with_whole_characters(file), None).into_owned();
+    let line = text.trim_end_matches(['\r', '\n']);
+    if find(schema, path).1[DROPS_LINE_END] == true && !line.contains(['\r', '\n']) { line.into() } else { text }
 }
 
-fn takes_base64(root: &Value, path: &str) -> bool {
+/// Returns the schemas of a field's object and of the field.
+fn find<'a>(root: &'a Value, path: &str) -> (&'a Value, &'a Value) {
     let (mut parent, mut field) = (&Value::Null, root);
     for name in path.trim().split('.') {
         parent = value_type(root, field);
         field = property(parent, name).unwrap_or(&parent["additionalProperties"]);
     }
+    (parent, field)
+}
+
+fn takes_base64(root: &Value, path: &str) -> bool {
+    let (parent, field) = find(root, path);
     let description = field["description"].as_str().unwrap_or_default().to_lowercase();
     // If the object also has an `encoding` field, base64 is only one of the encodings that the caller can choose, so it
     // is not assumed.

@@ -34,3 +34,14 @@ fn only_byte_fields_and_base64_fields_get_a_text_file_as_base64() {
         assert_eq!(field_value(&schema, path, PNG), STANDARD.encode(PNG));
     }
 }
+
+#[test]
+fn only_a_secret_of_one_line_loses_its_line_end() {
+    let catalogue = crate::ingress::Catalogue::new(&services::all());
+    for (service, file, value) in
+        [("secret", "key\r\n", "key"), ("secret", "a\nb\n", "a\nb\n"), ("cache", "a\n", "a\n")]
+    {
+        let schema = (catalogue.exact(service, "Set").unwrap().endpoint.request)();
+        assert_eq!(field_value(&schema, "value", file.as_bytes()), value);
+    }
+}

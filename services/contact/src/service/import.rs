@@ -7,6 +7,8 @@
 use super::book::Book;
 use super::{csv, vcard};
 use crate::api::*;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use sdk::prelude::*;
 use service_support_common::inner;
 use wire::Outcome;
@@ -32,8 +34,14 @@ pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
 
 /// Reads the file. An error says why nothing can be imported.
 pub fn read(req: &ImportRequest) -> Result<Book, String> {
-    if req.content.starts_with("PK\u{3}\u{4}") {
+    // An uploaded file that has no text arrives as base64.
+    let binary = STANDARD.decode(&req.content).ok().filter(|file| charset::is_binary(file));
+    if binary.as_deref().unwrap_or(req.content.as_bytes()).starts_with(b"PK\x03\x04") {
         return Err("this is a ZIP archive or an Excel workbook: unpack it, or save the sheet as CSV".into());
+    }
+    if let Some(at) = binary.as_ref().and_then(|file| file.iter().position(|byte| *byte == 0)) {
+        let line = binary.iter().flatten().take(at).filter(|byte| **byte == b'\n').count() + 1;
+        return Err(format!("line {line} has a NUL byte, so this is not a text file: save it as CSV in UTF-8"));
     }
     if req.content.bytes().take(16).filter(|byte| *byte == 0).count() > 1 {
         return Err("this is binary data or undecoded UTF-16: upload it as a file, or save it as UTF-8".into());

@@ -179,6 +179,9 @@ fn a_file_that_cannot_be_read_is_refused_with_the_cause() {
         (request("Ann,ann@example.org"), "header row"),
         (request("name,note\nA,1\n\"B,2\nC,\"3\""), "a quote is never closed (line 3)"),
         (request("PK\u{3}\u{4}"), "Excel workbook"),
+        // These are an uploaded workbook, and an uploaded CSV file with a NUL.
+        (request("UEsDBBQAAAA="), "Excel workbook"),
+        (request("TmFtZQpBAGRh"), "line 2 has a NUL byte"),
         (request("n\0a\0m\0e\0"), "UTF-16"),
         (request("name\nA").format(Some(Format::Vcard)), "this is a CSV file"),
         (request(&card("3.0", "FN:A")).format(Some(Format::Csv)), "this is a vCard file"),

@@ -162,7 +162,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     internal Command UpdateVectors(UpdateVectorsRequest) -> Done, key(of_table, "table");
     internal Handler EmbedTexts(EmbedTextsRequest) -> Done;
     internal Query ReadTexts(ReadTextsRequest) -> Texts, key(of_table, "table");
-    internal Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
+    internal body(2 << 20) Command StoreVectors(StoreVectorsRequest) -> Done, key(of_table, "table");
 
     [Grantable, ChangesDefinitions, Destroys]
     body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
@@ -172,6 +172,8 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
 
     [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
     internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
+
+    [Grantable] reads body(6 << 20) Handler ReadWorkbook(ReadWorkbookRequest) -> ReadWorkbookResponse;
 }
 
 /// The fields that would widen a call if they counted as left out when they are null or empty.

@@ -13,6 +13,7 @@ pub mod sql;
 pub mod table;
 pub mod unparsed;
 pub mod vector;
+mod workbook;
 pub mod write;
 
 use crate::api::*;
@@ -303,7 +304,7 @@ pub fn service() -> Service {
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
         .refuses::<SearchRequest>([SEARCH_ERRORS, NEAR_ERRORS].concat().leak());
     let service = rates::declare::<near::Db>(open_to_end_users(audited(table::losses::reconcile(service))));
-    sql::register(database::register(examples::of_tables(examples::of_records(service))))
+    workbook::register(sql::register(database::register(examples::of_tables(examples::of_records(service)))))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.

@@ -113,5 +113,6 @@ fn upsert(sandbox: &Sandbox, record: Value) {
 fn documented_examples_match_the_responses() {
     let sandbox = Sandbox::new(service_db::service());
     sandbox.provide(databases::sql::ExampleEngine::resource());
+    sandbox.provide(std::sync::Arc::new(service_support_workbook::READER));
     sandbox.run_examples();
 }

@@ -30,6 +30,9 @@ pub async fn stream(cx: Cx, mut req: CallRequest, sink: Sink<CallResponse>) -> R
 async fn run(cx: Cx, req: CallRequest, reader: Option<Reader>) -> Result<CallResponse> {
     let CallRequest { endpoint, declaration, json, user, context, project, worker_seconds } = req;
     let (active, request) = (compiled(&cx, declaration)?, parse(&json)?);
+    if let Some((name, _)) = request.iter().find(|(_, value)| worker_seconds == 0 && loses_digits(value)) {
+        return Err(BAD_FIELD.refuse(format!("{name:.64}: JavaScript would round an integer of this size")));
+    }
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
     let end_user = user.map(Arc::new);
     let caller = end_user.as_deref();
@@ -121,11 +124,7 @@ async fn other_declaration(
 
 fn parse(json: &str) -> Result<Map<String, Value>> {
     let not_an_object = |why| BAD_BODY.refuse(format!("the request must be a JSON object: {why}"));
-    let request = exact::parse_object(if json.trim().is_empty() { "{}" } else { json }).map_err(not_an_object)?;
-    if let Some((name, _)) = request.iter().find(|(_, value)| loses_digits(value)) {
-        return Err(BAD_FIELD.refuse(format!("{name:.64}: JavaScript would round an integer of this size")));
-    }
-    Ok(request)
+    exact::parse_object(if json.trim().is_empty() { "{}" } else { json }).map_err(not_an_object)
 }
 
 /// Returns whether a value contains an integer that a double cannot hold.

@@ -267,7 +267,8 @@ pub struct DownloadRequest {
 /// The link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DownloadResponse {
-    /// The signed URL. A GET returns the whole content, or a `Range` of it.
+    /// The signed URL. A GET returns the whole content, or a `Range` of it. With `&download` appended, a browser saves
+    /// the file instead of showing it.
     pub url: String,
 }
 

@@ -20,3 +20,4 @@ pub mod test_limits;
 #[doc(hidden)]
 pub mod user_tables;
 pub mod versions;
+pub mod workbook;

@@ -84,7 +84,7 @@ pub enum FieldType {
     Boolean,
 }
 
-/// The values of a query's tables that are stored as text, but compared as times or numbers.
+/// The values of a query's tables that are stored as text, but are not compared by their bytes.
 #[derive(Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Comparisons {
@@ -102,6 +102,10 @@ pub enum ColumnKind {
     Date,
     /// An id or a reference that is an integer.
     IntegerId,
+    /// A text in which the case of ASCII letters does not count.
+    NoCase,
+    /// A text in which trailing spaces do not count.
+    RightTrimmed,
 }
 
 /// Some records of one table. Both lists are made with [`pack`].

@@ -248,9 +248,11 @@ async fn a_retry_gives_new_code_no_record_in_its_old_form() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let (rename, backfill) = (json!({"renamed": {"n": "m"}}), json!({"backfill": {"m": 1}}));
-    for (name, change, logged, expected) in
-        [("reread", &rename, "id", "found"), ("stopped", &rename, "m", "unsafe_retry"), ("filled", &backfill, "id", "found")]
-    {
+    for (name, change, logged, expected) in [
+        ("reread", &rename, "id", "found"),
+        ("stopped", &rename, "m", "unsafe_retry"),
+        ("filled", &backfill, "id", "found"),
+    ] {
         let source = |end: &str| {
             format!(
                 "export default async () => {{

@@ -6,6 +6,7 @@ mod round_trip;
 mod sqlite;
 mod users;
 mod values;
+mod workbooks;
 
 use anyhow::Result;
 use serde_json::{Value, json};

@@ -89,9 +89,9 @@ async fn values_win_over_declarations_and_all_that_is_left_out_is_listed() -> Re
         create unique index odd on t (n + 1);
         create view v as select 1; create trigger g after insert on t begin select 1; end;
         create virtual table words using fts5 (body); insert into words values ('hello');
-        create table times (at datetime unique);
+        create table times (at datetime unique default (unixepoch()));
         insert into times values ('2024-01-31'), ('2024-01-31 00:00'), ('2024-01-31T00:00:00.000'), (1706659200),
-            ('2024-01-31T00:00:00Z'), (2460340.5), ('2024-01-31 01:00:00.000 +01:00'), ('2024-01-31 00:00:00 +0000 UTC');"#,
+            ('2024-01-31T00:00:00Z'), ('2024-01-31 01:00:00.000 +01:00'), ('2024-01-31 00:00:00 +0000 UTC');"#,
     )?;
     let output = site.run("db import d data.db", 0)?;
     mentions(
@@ -100,35 +100,76 @@ async fn values_win_over_declarations_and_all_that_is_left_out_is_listed() -> Re
     );
     mentions(&output, &["CHECK", "odd on t", "view v", "trigger g", "virtual table", "instant(at) is unique"]);
     let expected = json!([
-        {"id": "a", "original_id": "x", "n": i64::MAX, "flag": true, "picture": "AP8=", "day": "soon", "doc": {"a": [1]},
+        {"id": "a", "k": "a", "original_id": "x", "n": i64::MAX, "flag": true, "picture": "AP8=", "day": "soon", "doc": {"a": [1]},
             "a_b": "Infinity", "code": "A", "lost": "z", "other": "B", "twice": 2.0 * i64::MAX as f64},
-        {"id": "b", "original_id": " y", "n": "many", "flag": false, "picture": null, "day": "2024-01-31", "doc": 2,
+        {"id": "b", "k": "b", "original_id": " y", "n": "many", "flag": false, "picture": null, "day": "2024-01-31", "doc": 2,
             "a_b": 0.1, "code": "B", "lost": "a", "other": null, "twice": 0},
     ]);
     assert_eq!(site.records("d/t")?, expected);
-    assert_eq!(site.records("d/words")?, json!([{"id": "1", "body": "hello"}]));
+    assert_eq!(site.records("d/words")?, json!([{"id": "1", "rowid": 1, "body": "hello"}]));
     let midnight = json!({"table": "d/times", "query": "at == '2024-01-31T00:00:00Z'"});
-    assert_eq!(site.call("db/Count", midnight).await?["count"], 8);
+    assert_eq!(site.call("db/Count", midnight).await?["count"], 7);
     let indexes = site.tables("d").await?["t"]["indexes"].take();
     assert_eq!(indexes[0], json!({"fields": ["lower(code)"], "unique": true}));
-    assert_eq!(indexes[1]["where"], "flag != false and day != null");
-    assert_eq!(site.run("db import d data.db --update", 0)?.json()?["existing"], 11);
+    assert_eq!(indexes[1], json!({"fields": ["k"], "unique": true}));
+    assert_eq!(indexes[2]["where"], "flag != false and day != null");
+    assert_eq!(site.run("db import d data.db --update", 0)?.json()?["existing"], 10);
     site.node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_column_of_times_has_one_unit_and_a_key_stays_unique() -> Result<()> {
+async fn a_number_becomes_a_time_only_if_the_file_or_an_option_says_how_it_counts() -> Result<()> {
     let site = Site::start().await?;
     site.sqlite(
-        "create table person (id integer primary key, born datetime, seen datetime);
-        insert into person values (1, 5097600000, 1706659200000), (2, 631152000000, null);
-        create table profile (person integer primary key references person);
-        insert into profile values (1);",
+        "create table t (id integer primary key, a datetime, b timestamp, c int, d datetime default (julianday('now')),
+            day date);
+        insert into t values (1, 202401310915, 731237400, 5097600000, 2460340.5, '03/04/2024'),
+            (2, null, null, null, null, '25/04/2024'), (3, null, null, null, null, '');",
     )?;
-    mentions(&site.run("db import d data.db", 0)?, &["others like milliseconds"]);
-    let first = json!({"id": "1", "born": 5_097_600_000_i64, "seen": "2024-01-31T00:00:00.000Z"});
-    assert_eq!(site.records("d/person")?[0], first);
-    assert_eq!(site.tables("d").await?["profile"]["indexes"], json!([{"fields": ["person"], "unique": true}]));
+    mentions(
+        &site.run("db import d data.db", 0)?,
+        &["a: all values stay", "pass --times", "empty text is read as null"],
+    );
+    let mut first = json!({"id": "1", "a": 202_401_310_915_i64, "b": 731_237_400, "c": 5_097_600_000_i64,
+        "d": "2024-01-31T00:00:00.000Z", "day": "2024-04-03"});
+    assert_eq!(site.records("d/t")?[0], first);
+
+    site.sqlite("create table Z_PRIMARYKEY (a); create table Z_METADATA (a);")?;
+    site.run("db import e data.db --times t.a=digits --times T.C=milliseconds", 0)?;
+    for (field, time) in [("a", "2024-01-31T09:15"), ("b", "2024-03-04T09:30"), ("c", "1970-03-01T00:00")] {
+        first[field] = format!("{time}:00.000Z").into();
+    }
+    assert_eq!(site.records("e/t")?[0], first);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn sqlite_decodes_its_values_and_finds_the_parents_and_keys_keep_their_names() -> Result<()> {
+    let site = Site::start().await?;
+    // The blobs are `jsonb('250')` and `jsonb('{"a":1}')`. The last statements give a table a collation that only its
+    // own application has.
+    site.sqlite(
+        "create table country (code text primary key collate nocase, doc jsonb);
+        create table city (n integer primary key, code references country on delete cascade);
+        create table profile (city integer primary key references city);
+        insert into country values ('DE', x'33323530'), ('FR', x'4c17611331');
+        insert into city values (1, 'de'), (2, null); insert into profile values (1);
+        create table tags (tag text primary key collate rtrim) without rowid; insert into tags values ('a');
+        pragma writable_schema = on; update sqlite_schema set sql = replace(sql, 'rtrim', 'unicase');",
+    )?;
+    mentions(&site.run("db import d data.db", 0)?, &["de becomes the id DE"]);
+    let countries = json!([{"id": "DE", "code": "DE", "doc": 250}, {"id": "FR", "code": "FR", "doc": {"a": 1}}]);
+    assert_eq!(site.records("d/country")?, countries);
+    assert_eq!(site.records("d/tags")?, json!([{"id": "a", "tag": "a"}]));
+    let tables = site.tables("d").await?;
+    assert_eq!(tables["city"]["references"], json!({"code": "country cascade"}));
+    assert_eq!(tables["profile"]["indexes"], json!([{"fields": ["city"], "unique": true}]));
+    let ask = async |sql: &str| site.call("db/Sql", json!({"database": "d", "sql": sql})).await;
+    let inner = ask("select count(*) from city where code in (select code from country where code = 'de')").await?;
+    assert_eq!(inner["rows"], json!([[1]]));
+    assert!(ask("select oid from city").await.unwrap_err().to_string().contains("has no rowid"));
+    let natural = ask("select count(*) from city natural join country").await.unwrap_err();
+    assert!(natural.to_string().contains("USING"), "{natural}");
     site.node.check_no_panic()
 }
 

@@ -116,15 +116,42 @@ async fn references_to_later_rows_are_set_and_a_second_run_keeps_edits() -> Resu
     site.import("d/t", "edit.jsonl", &edited.to_string(), &["--update"])?;
     let again = site.import("d/t", "t.csv", &file, &[])?;
     assert_eq!(again.json()?, json!({"imported": 0, "existing": 251, "failed": 1}));
-    assert!(again.err.contains("warning: next, line 2"), "{again:?}");
+    assert!(again.err.contains("warning: references, line 2"), "{again:?}");
     assert_eq!(site.records("d/t")?[0], edited);
 
     site.call("db/Update", json!({"table": "d/t", "id": "1", "record": {"next": null}})).await?;
     let kept = site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?;
     assert_eq!(kept.json()?, json!({"imported": 0, "existing": 1, "failed": 0}));
-    // A record that is older than its target looks like one that an interrupted import has left incomplete.
     site.call("db/Update", json!({"table": "d/t", "id": "2", "record": {"note": "new"}})).await?;
-    let completed = site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?;
-    assert!(completed.code == Some(0) && completed.err.contains("cleared on purpose"), "{completed:?}");
+    mentions(&site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?, &["has been edited since its import"]);
+    assert_eq!(site.call("db/Count", json!({"table": "d/t", "query": "next == null"})).await?["count"], 3);
+    // This is what an interrupted import leaves.
+    site.import("d/t", "t.csv", "id,next,note\nhalf,,old\n", &[])?;
+    assert_eq!(site.import("d/t", "t.csv", "id,next,note\nhalf,2,old\n", &[])?.json()?["imported"], 1);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_bad_vector_is_reported_with_its_line_and_the_other_rows_go_on() -> Result<()> {
+    let site = Site::start().await?;
+    let tables = json!({"t": {"vector": {"field": "embedding", "dimensions": 3}}});
+    site.call("db/SetSchema", json!({"database": "d", "tables": tables})).await?;
+    let rows: String =
+        (2..=301).map(|line| format!("{line};{{{},0,0}}\n", if line == 150 { 0.0 } else { 0.5 })).collect();
+    let output = site.import("d/t", "t.csv", &format!("id;embedding\n{rows}"), &[])?;
+    assert_eq!(output.json()?, json!({"imported": 299, "existing": 0, "failed": 1}));
+    mentions(&output, &["line 150: embedding: has only zeros"]);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn an_env_file_sets_all_its_secrets_or_none() -> Result<()> {
+    let site = Site::start().await?;
+    std::fs::write(site.path(".env"), "\u{feff}export KEY='a$b'\r\nOTHER=a#b\r\n")?;
+    mentions(&site.run("secret import .env", 2)?, &["line 2: OTHER has a #"]);
+    assert_eq!(site.call("secret/List", json!({})).await?["keys"], json!([]));
+    std::fs::write(site.path(".env"), "\u{feff}export KEY='a$b'\r\nOTHER=a #b\r\n")?;
+    site.run("secret import .env", 0)?;
+    assert_eq!(site.call("secret/Get", json!({"key": "KEY"})).await?["value"], "a$b");
     site.node.check_no_panic()
 }

@@ -28,7 +28,9 @@ pub async fn tables(cx: &Cx, database: &str) -> Result<(Vec<Table>, Comparisons)
         let others = other_names(written, &declared, &state);
         let fields = fields(&types, others);
         for name in fields.iter().map(|(name, _)| name.as_str()).chain(["id"]) {
-            if let Some(kind) = types.get(name).and_then(column_kind) {
+            if let Some(kind) =
+                types.get(name).and_then(|field| column_kind(field, &written["schema"]["properties"][name]))
+            {
                 comparisons.columns.insert((state.name.clone(), name.into()), kind);
             }
         }
@@ -65,11 +67,13 @@ fn fields(types: &TableTypes, others: Vec<String>) -> Vec<(String, FieldType)> {
     names.filter(|name| seen.insert(name.clone())).map(typed).collect()
 }
 
-fn column_kind(field: &field_types::FieldType) -> Option<ColumnKind> {
+fn column_kind(field: &field_types::FieldType, property: &Value) -> Option<ColumnKind> {
     match field.kind() {
         Kind::Time => Some(ColumnKind::Time),
         Kind::Date => Some(ColumnKind::Date),
         Kind::IntegerId => Some(ColumnKind::IntegerId),
+        _ if property["x-collation"] == "nocase" => Some(ColumnKind::NoCase),
+        _ if property["x-collation"] == "rtrim" => Some(ColumnKind::RightTrimmed),
         _ => None,
     }
 }

@@ -80,6 +80,9 @@ fn response_head(route_call: &RouteCall, served: &Served, etag: &str) -> Result<
         secs => format!("public, max-age={secs}{}", if served.immutable { ", immutable" } else { "" }),
     };
     let (content_type, disposition) = sandboxing::describe(&served.content_type, route_call.found.origin);
+    let query = route_call.found.rest.split_once('?').unwrap_or_default().1;
+    let is_saved = query.split('&').any(|param| param.split('=').next() == Some("download"));
+    let disposition = if is_saved { "attachment" } else { disposition };
     let mut response = empty(StatusCode::OK);
     response.headers_mut().extend([
         (header::ETAG, value(etag)?),

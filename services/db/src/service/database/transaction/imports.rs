@@ -22,7 +22,7 @@ pub fn import(tx: &mut Tx, req: ImportRequest) -> Result<ImportResponse> {
     let positions = Positions::among(req.writes.len());
     let mut statuses = vec![];
     for (at, write) in req.writes.iter().enumerate() {
-        let status = status(tx, &schema, write, req.restore_deleted).map_err(|error| positions.write(error, at))?;
+        let status = status(tx, &schema, write, &req).map_err(|error| positions.write(error, at))?;
         statuses.push(status.to_string());
     }
     for write in &req.writes {
@@ -39,7 +39,7 @@ pub fn import(tx: &mut Tx, req: ImportRequest) -> Result<ImportResponse> {
     Ok(ImportResponse { statuses, versions })
 }
 
-fn status(tx: &Tx, schema: &Schema, write: &Write, restore_deleted: bool) -> Result<&'static str> {
+fn status(tx: &Tx, schema: &Schema, write: &Write, req: &ImportRequest) -> Result<&'static str> {
     if write.id.is_empty() {
         return Err(BAD_ID.because("id: an import needs the id of each record"));
     }
@@ -52,7 +52,8 @@ fn status(tx: &Tx, schema: &Schema, write: &Write, restore_deleted: bool) -> Res
     let section = tx.read_section(&catalog::defined(tx, schema, &write.table)?.name);
     Ok(match part::record(&section, &write.id)? {
         Some(held) if write.op == Op::Create || changes_nothing(write, &held)? => "exists",
-        None if !restore_deleted && section.get_at(&IMPORTED, &digest(&write.id))?.is_some() => "deleted",
+        Some(held) if req.skip_changed && held.version != held.created => "changed",
+        None if !req.restore_deleted && section.get_at(&IMPORTED, &digest(&write.id))?.is_some() => "deleted",
         _ => WRITTEN,
     })
 }
