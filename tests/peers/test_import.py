@@ -54,13 +54,19 @@ class Generated:
     def __init__(self, rng, path):
         self.rng, self.db = rng, sqlite3.connect(path)
         key, reference, keys, spell = rng.choice(KEYS)
-        self.columns = {table: {f"{table[0]}{at}": rng.choice(COLUMNS) for at in range(4)} for table in ("parent", "child")}
-        own = {table: ", ".join(f"{name} {kind}" for name, (kind, _) in it.items()) for table, it in self.columns.items()}
+        self.columns = {
+            table: {f"{table[0]}{at}": rng.choice(COLUMNS) for at in range(4)} for table in ("parent", "child")
+        }
+        own = {
+            table: ", ".join(f"{name} {kind}" for name, (kind, _) in it.items()) for table, it in self.columns.items()
+        }
         composite = ", primary key (code, m)" if key == "text" else ""
         layout = " without rowid" if "primary" in key + composite and rng.random() < 0.4 else ""
         self.db.execute(f"create table parent (code {key}, m int, {own['parent']}{composite}){layout}")
         child_key = rng.choice(["integer primary key", "int"])
-        self.db.execute(f"create table child (code {reference} references parent (code), n {child_key}, {own['child']})")
+        self.db.execute(
+            f"create table child (code {reference} references parent (code), n {child_key}, {own['child']})"
+        )
         for at, code in enumerate(keys):
             self.insert("parent", code, at)
         for at in range(20):
@@ -150,4 +156,6 @@ class Imports(PeerTest):
         values = ["1", *rows[1][1:5], "2024-02-29", "2024-01-31 09:15:00"]
         for name, flags in ("a", []), ("b", ["--sheet", "Sheet1"]):
             self.node.cli("db", "import", name, self.folder / f"{name}.xlsx", *flags)
-            self.assertEqual(self.node.call("db/Read", table=name)["records"], [dict(zip(rows[0], values, strict=True))])
+            self.assertEqual(
+                self.node.call("db/Read", table=name)["records"], [dict(zip(rows[0], values, strict=True))]
+            )
