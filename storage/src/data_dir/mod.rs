@@ -40,11 +40,12 @@ const LOCK: &str = "lock";
 const LOG: &str = "log";
 const STATE: &str = "state";
 /// The entries that a directory may contain before it has an identity.
-const BEFORE_IDENTITY: [&str; 18] = [
+const BEFORE_IDENTITY: [&str; 19] = [
     LOCK,
     LOG,
     STATE,
     "identity.new",
+    location::FILE,
     "pid",
     "address",
     "token",
