@@ -56,7 +56,8 @@ function runTests() {
   const outfile = path.join(project, "tests/signed.test.js");
   esbuild.buildSync({ stdin: { contents: TESTS, resolveDir: folder }, outfile, bundle: true, format: "esm", minify: true });
   const env = { ...process.env, COMMONS_WASM_CACHE: cache, COMMONS_TEST_LOOPBACK_ONLY: "1", COMMONS_CONFIG: "/dev/null" };
-  const { status, stdout, stderr } = spawnSync(commons, ["test", outfile, "--strict", "--seed", "1"], { env, encoding: "utf8", maxBuffer: 1 << 26 });
+  const args = ["test", outfile, "--strict", "--seed", "1", "--timeout", "300"];
+  const { status, stdout, stderr } = spawnSync(commons, args, { env, encoding: "utf8", maxBuffer: 1 << 26 });
   assert.equal(status, 0, stdout + stderr);
   const logged = stdout.match(/(?<=STRIPE ).*/g).join("").match(/[^;]+/g);
   return [...new Set(logged)].map((request) => JSON.parse(atob(request)));

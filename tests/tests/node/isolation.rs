@@ -42,7 +42,7 @@ fn clear_provider_times(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(clear_provider_times),
         Value::Object(fields) => fields.iter_mut().for_each(|(name, part)| match name.as_str() {
-            "updated" | "timestamp" if has_source => *part = Value::Null,
+            "updated" | "timestamp" | "local_time" if has_source => *part = Value::Null,
             _ => clear_provider_times(part),
         }),
         _ => {}
