@@ -110,8 +110,8 @@ async fn values_win_over_declarations_and_all_that_is_left_out_is_listed() -> Re
     let midnight = json!({"table": "d/times", "query": "at == '2024-01-31T00:00:00Z'"});
     assert_eq!(site.call("db/Count", midnight).await?["count"], 7);
     let indexes = site.tables("d").await?["t"]["indexes"].take();
-    assert_eq!(indexes[0], json!({"fields": ["lower(code)"], "unique": true}));
-    assert_eq!(indexes[1], json!({"fields": ["k"], "unique": true}));
+    assert_eq!(indexes[0], json!({"fields": ["k"], "unique": true}));
+    assert_eq!(indexes[1], json!({"fields": ["lower(code)"], "unique": true}));
     assert_eq!(indexes[2]["where"], "flag != false and day != null");
     assert_eq!(site.run("db import d data.db --update", 0)?.json()?["existing"], 10);
     site.node.check_no_panic()
