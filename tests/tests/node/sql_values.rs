@@ -62,8 +62,9 @@ async fn stamps_compare_with_datetime_and_group_by_local_days() -> Result<()> {
     ] {
         db.answers(sql, values).await?;
     }
-    let arms = Vec::from_iter((0..2500).map(|n| format!("WHEN rowid>={n} THEN 1"))).join(" ");
-    db.answers(&format!("SELECT sum(CASE {arms} END) FROM t WHERE made < datetime('2026-01-01')"), json!([3])).await?;
+    let arms = Vec::from_iter((0..2500).map(|n| format!("WHEN size>={n} THEN 1"))).join(" ");
+    let rows = "(SELECT made, length(id) AS size FROM t) WHERE made < datetime('2026-01-01')";
+    db.answers(&format!("SELECT sum(CASE {arms} END) FROM {rows}"), json!([3])).await?;
     db.refuses("SELECT local_time(made, 'Berlin') FROM t", "no time zone").await
 }
 
@@ -105,8 +106,9 @@ async fn times_are_instants_and_ids_are_numbers() -> Result<()> {
 
 #[tokio::test]
 async fn mathematical_functions_answer_as_those_of_sqlite_do() -> Result<()> {
-    let records = [json!(4), json!(1), json!(null), json!(2), json!(10)].map(|n| json!({"n": n}));
-    let db = Database::start(json!({"schema": {"properties": {"n": {}}}}), &records).await?;
+    let records = [(1, Some(4)), (2, Some(1)), (3, None), (4, Some(2)), (5, Some(10))];
+    let records = records.map(|(k, n)| json!({"k": k, "n": n}));
+    let db = Database::start(json!({"schema": {"properties": {"k": {}, "n": {}}}}), &records).await?;
     for (sql, values) in [
         ("SELECT floor(-1.5), ceil('1.5'), trunc(-1.5), floor(3) / 2, floor(3.5) / 2", json!([-2, 2, -1, 1, 1.5])),
         ("SELECT ceiling(9223372036854775807), floor('x'), sqrt(-1), ln(0)", json!([i64::MAX, null, null, null])),
@@ -114,12 +116,12 @@ async fn mathematical_functions_answer_as_those_of_sqlite_do() -> Result<()> {
         ("SELECT pow(2, 10), degrees(pi()), degrees(atan2(1, 0)), acosh(1)", json!([1024, 180, 90, 0])),
         ("SELECT median(n), percentile(n, 25), percentile_disc(n, 0.5) FROM t", json!([3, 1.75, 2])),
         ("SELECT percentile_cont(n, 1) FROM t WHERE n IS NULL", json!([null])),
-        ("SELECT median(n) OVER (ORDER BY rowid ROWS 2 PRECEDING) FROM t", json!([4, 2.5, 2.5, 1.5, 6])),
+        ("SELECT median(n) OVER (ORDER BY k ROWS 2 PRECEDING) FROM t", json!([4, 2.5, 2.5, 1.5, 6])),
         ("SELECT unicode_lower('ÉMILE'), unicode_lower(NULL)", json!(["émile", null])),
     ] {
         db.answers(sql, values).await?;
     }
     db.refuses("SELECT percentile(n, 101) FROM t", "between 0.0 and 100.0").await?;
-    db.refuses("SELECT percentile(n, rowid) FROM t", "not the same").await?;
+    db.refuses("SELECT percentile(n, k) FROM t", "not the same").await?;
     db.refuses("SELECT median(id) FROM t", "not numeric").await
 }
