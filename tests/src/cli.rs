@@ -81,5 +81,7 @@ fn command() -> Result<Command> {
     // Ignore the CLI contexts of the user who runs the tests, because they point to real clusters.
     command.env("COMMONS_CONFIG", "/dev/null");
     command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+    // With an empty cache, `commons test` and `commons push` would spend most of their minute compiling the script engine.
+    command.env("COMMONS_WASM_CACHE", binary::wasm_cache()?);
     Ok(command)
 }
