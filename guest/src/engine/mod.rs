@@ -22,6 +22,9 @@ pub use crate::released_text::{MEMORY_IN_USE, STEP_MISSED};
 
 /// The most host calls that one invocation has in flight. Further ones wait.
 pub const CONCURRENT_CALLS_MAX: usize = 8;
+/// The most JSON in the request of a call of the catalogue. The limit of its endpoint applies too.
+#[doc(hidden)]
+pub const CALL_BYTES_MAX: usize = 12 << 20;
 /// The most fetches and calls to streaming endpoints that one invocation has open. Further ones wait.
 pub const STREAMS_MAX: usize = 16;
 /// The most bytes that a guest may read from one streamed body, and the most that it may write to all streams together.
@@ -219,7 +222,7 @@ pub struct Limits {
     pub wall: Duration,
     pub cpu: Duration,
     pub memory_bytes: usize,
-    /// The longest body of the response, and of a host call's request or reply.
+    /// The longest body of the response, and of a fetch's request or reply.
     pub body_bytes: usize,
     pub log_bytes: usize,
 }

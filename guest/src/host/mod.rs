@@ -15,7 +15,7 @@ use crate::engine::{
 };
 use crate::fetches::Fetches;
 use crate::gateway::{Context, GuestCall, Invoker};
-use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
+use crate::http::{BODY_BYTES_MAX, DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source};
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
@@ -33,6 +33,7 @@ use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use wire::error::reasons::TOO_LARGE;
 use std::time::Duration;
 use wire::Outcome;
 
@@ -192,7 +193,22 @@ impl GuestHost<'_, '_> {
         (digest, increment(self.counts().by_request.entry(digest).or_default()))
     }
 
+    /// Refuses a request that is far too long for its endpoint, before it is inspected and journalled.
+    fn check_length(&self, call: &GuestCall) -> Result<()> {
+        if call.json.len() <= BODY_BYTES_MAX {
+            return Ok(());
+        }
+        let endpoint = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
+        let bytes_max = endpoint.map_or(BODY_BYTES_MAX, |endpoint| endpoint.body_bytes_max);
+        // The limit is for the binary form, which is shorter than JSON.
+        if call.json.len() > 2 * bytes_max {
+            return Err(TOO_LARGE.refuse(format!("this request may be at most {} MiB", bytes_max >> 20)));
+        }
+        Ok(())
+    }
+
     fn start_call(&self, call: GuestCall, key: String) -> Result<Reply<'_>> {
+        self.check_length(&call)?;
         let endpoint = format!("{}.{}", call.service, call.endpoint);
         let writes = gateway(self.cx)?.writes(&call.service, &call.endpoint);
         let reply = match self.context.request_id.is_empty() || self.effects.only_reads() {

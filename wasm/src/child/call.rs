@@ -6,7 +6,7 @@ use super::simulated::Simulated;
 use super::tape::Clock;
 use super::task::cpu_time;
 use crate::lock;
-use guest::engine::{Failure, Limits, MEMORY_IN_USE, STEP_WAIT_MAX};
+use guest::engine::{CALL_BYTES_MAX, Failure, Limits, MEMORY_IN_USE, STEP_WAIT_MAX};
 use guest::http::{HEADERS_MAX, Header};
 use rand::RngCore;
 use std::sync::{Arc, Mutex};
@@ -41,8 +41,8 @@ pub struct Call {
     /// The CPU time at the last tick.
     cpu: Duration,
     memory_bytes: usize,
-    /// The part of `memory_bytes` that is for unread replies.
-    unread_bytes: usize,
+    /// The part of `memory_bytes` that is for [held](super::held) requests and replies.
+    held_bytes: usize,
 }
 
 impl Call {
@@ -60,7 +60,7 @@ impl Call {
             running: Some(running),
             cpu: Duration::ZERO,
             memory_bytes: 0,
-            unread_bytes: 0,
+            held_bytes: 0,
         }
     }
 
@@ -117,10 +117,10 @@ impl Call {
         self.time_left().map(drop)
     }
 
-    /// Counts the replies that wait outside the guest's memory against the limits.
-    fn charge_unread(&mut self) -> Result<()> {
-        let more = self.link.unread.bytes().saturating_sub(self.unread_bytes);
-        self.unread_bytes += more;
+    /// Counts the requests and replies that wait outside the guest's memory against the limits.
+    pub fn charge_held(&mut self) -> Result<()> {
+        let more = self.link.held.bytes().saturating_sub(self.held_bytes);
+        self.held_bytes += more;
         if more == 0 { Ok(()) } else { self.grow(more).map(drop) }
     }
 
@@ -199,7 +199,7 @@ pub fn store<T: AsMut<Call> + 'static>(engine: &Engine, data: T) -> Store<T> {
     store.set_epoch_deadline(1);
     store.epoch_deadline_callback(|mut store| {
         store.data_mut().as_mut().tick()?;
-        store.data_mut().as_mut().charge_unread()?;
+        store.data_mut().as_mut().charge_held()?;
         Ok(UpdateDeadline::Continue(1))
     });
     store
@@ -229,6 +229,18 @@ pub fn check_size(what: &str, limits: Limits, url: &str, headers: &[Header], bod
         return Err(too_long(what, limits));
     }
     Ok(())
+}
+
+/// Returns the JSON of a call of the catalogue, unless the call is over the size limits. `names` are its other texts.
+pub fn json_of_call(limits: Limits, names: &str, body: &[u8]) -> Result<String, Failure> {
+    let json = String::from_utf8_lossy(body);
+    check_size("a request", for_calls(limits), names, &[], json.as_bytes())?;
+    Ok(json.into_owned())
+}
+
+/// Returns the limits that apply to a call of the catalogue.
+pub fn for_calls(limits: Limits) -> Limits {
+    Limits { body_bytes: CALL_BYTES_MAX, ..limits }
 }
 
 pub fn too_long(what: &str, limits: Limits) -> Failure {

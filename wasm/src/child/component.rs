@@ -1,7 +1,8 @@
 //! Runs a component that exports `wasi:http/incoming-handler`. It has no files and no sockets. Its outgoing HTTP requests
 //! become host calls, and those to `http://commons/v1/SERVICE/ENDPOINT` call the catalogue.
 
-use super::call::{self, CANCEL_CHECKED_EVERY, Call, Log, check_size, too_long};
+use super::call::{self, CANCEL_CHECKED_EVERY, Call, Log, check_size, for_calls, json_of_call, too_long};
+use super::held::Share;
 use super::link::Link;
 use bytes::Bytes;
 use guest::engine::{CONCURRENT_CALLS_MAX, Failure, HostCall, Invocation, Limits};
@@ -86,6 +87,7 @@ impl HttpComponent {
 
     async fn serve(&self, mut store: Store<State>, request: HttpRequest) -> Result<HttpResponse> {
         let limits = store.data().call.limits;
+        let held = store.data().call.link.held.clone();
         let scheme = if request.url.starts_with("https:") { Scheme::Https } else { Scheme::Http };
         let incoming = hyper::Request::builder().method(request.method.as_str()).uri(request.url);
         let incoming = request.headers.iter().fold(incoming, |built, header| built.header(&header.name, &header.value));
@@ -101,7 +103,7 @@ impl HttpComponent {
             let Ok(response) = responded.await else { return Ok(None) };
             let (head, body) =
                 response.map_err(|code| format_err!("the component responded with {code:?}"))?.into_parts();
-            let body = collect("the response", body, limits).await?;
+            let body = collect("the response", body, limits, &mut held.share(0)).await?;
             let response = HttpResponse::default().status(head.status.as_u16()).headers(headers(&head.headers));
             Ok::<_, wasmtime::Error>(Some(response.body(wire::Bytes(body))))
         };
@@ -116,11 +118,12 @@ fn full(bytes: impl AsRef<[u8]> + Send + 'static) -> WasiBody {
     Full::new(Bytes::from_owner(bytes)).map_err(|never| match never {}).boxed_unsync()
 }
 
-async fn collect(what: &str, mut body: WasiBody, limits: Limits) -> Result<Vec<u8>, Failure> {
+async fn collect(what: &str, mut body: WasiBody, limits: Limits, share: &mut Share) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| Failure::Threw(format!("{what} is incomplete: {error}")))?;
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
+        share.resize(bytes.len());
         if bytes.len() > limits.body_bytes {
             return Err(too_long(what, limits));
         }
@@ -148,22 +151,25 @@ impl Outgoing {
         let slot = self.slots.acquire_owned().await;
         let (head, body) = request.into_parts();
         let (url, sent) = (head.uri.to_string(), headers(&head.headers));
-        let body = collect("a request", body, self.limits).await.map_err(|why| internal(why.to_string()))?;
-        check_size("a request", self.limits, &url, &sent, &body).map_err(|why| internal(why.to_string()))?;
         let is_catalogue = head.uri.host() == Some(CATALOGUE_HOST);
+        let limits = if is_catalogue { for_calls(self.limits) } else { self.limits };
+        let mut share = self.link.held.share(0);
+        let body = collect("a request", body, limits, &mut share).await.map_err(|why| internal(why.to_string()))?;
+        check_size("a request", limits, &url, &sent, &body).map_err(|why| internal(why.to_string()))?;
         let turn = self.link.tape().map(|mut tape| tape.key_of_request(&[url.as_bytes(), &body]));
         let call = if is_catalogue {
             let names = head.uri.path().strip_prefix("/v1/").and_then(|rest| rest.split_once('/'));
             let (service, endpoint) = names.ok_or(Error::HttpRequestUriInvalid)?;
             let key = sent.into_iter().find(|header| header.name == "idempotency-key").unwrap_or_default().value;
-            let json = String::from_utf8_lossy(&body).into_owned();
+            let json = json_of_call(limits, "", &body).map_err(|why| internal(why.to_string()))?;
+            share.resize(json.len());
             HostCall::Call { service: service.into(), endpoint: endpoint.into(), json, key }
         } else {
             let request = HttpRequest::default().method(head.method.to_string()).url(url).headers(sent);
             HostCall::Fetch(request.body(wire::Bytes(body)))
         };
         let (reply, replied) = oneshot::channel();
-        self.link.call(call, move |result| drop((slot, reply.send(result))));
+        self.link.call(call, move |result| drop((slot, share, reply.send(result))));
         let reply = replied.await.map_err(|_| Error::ConnectionTerminated)?;
         if let Some((mut tape, key)) = self.link.tape().zip(turn) {
             tape.begin_turn(key, !reply.as_ref().is_ok_and(|response| response.status < 400), false);
@@ -175,7 +181,7 @@ impl Outgoing {
         };
         let built = hyper::Response::builder().status(response.status);
         let built = response.headers.iter().fold(built, |built, header| built.header(&header.name, &header.value));
-        built.body(full(self.link.unread.hold(response.body.0))).map_err(|error| internal(error.to_string()))
+        built.body(full(self.link.held.body(response.body.0))).map_err(|error| internal(error.to_string()))
     }
 }
 

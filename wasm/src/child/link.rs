@@ -1,8 +1,8 @@
 //! The worker's end of the connection to the node, for one request.
 
 use super::grant::Grant;
+use super::held::Held;
 use super::tape::{Clock, Tape};
-use super::unread::Unread;
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
 use guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
@@ -27,7 +27,7 @@ pub struct Link {
     /// A reading of the cluster's time, and when it was received.
     time: Mutex<Option<(Rfc3339, Instant)>>,
     pub waits: Mutex<Waits>,
-    pub unread: Unread,
+    pub held: Held,
     pub grant: Grant,
 }
 
@@ -40,8 +40,8 @@ pub struct Waits {
 
 impl Link {
     pub fn new(id: u64, output: Arc<Mutex<File>>, grant: Grant) -> Link {
-        let (calls, waiting, cancelled, tape, has_idled, waits, unread) = Default::default();
-        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, unread, grant }
+        let (calls, waiting, cancelled, tape, has_idled, waits, held) = Default::default();
+        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, held, grant }
     }
 
     /// Raises the guest's wall clock to a time that the node has sent.

@@ -96,6 +96,11 @@ fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
 }
 
 #[test]
+fn calls_that_exceed_one_message_together_all_arrive() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/attachments"), 1)
+}
+
+#[test]
 fn a_test_refuses_the_requests_that_a_node_refuses() -> Result<()> {
     check_passes(&path("tests/tests/node/applications/refusals"), 1)
 }

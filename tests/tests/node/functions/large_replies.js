@@ -1,4 +1,4 @@
-// Reads the largest replies of the catalogue, and returns how much has arrived.
+// Makes the largest calls of the catalogue, and returns how much has arrived.
 /* global commons, workflow */
 
 const sum = (items, size) => items.reduce((total, item) => total + size(item), 0);
@@ -10,6 +10,12 @@ const tasks = {
   space: async () => (await commons.space.read({ name: "largest" })).object.data.length,
   file: async () => (await commons.file.read({ project: "p", path: "largest" })).file.content.length,
   cache: async () => sum((await escaped()).results, (found) => found.value.length),
+  async attach({ bytes }) {
+    const attachments = [{ name: "photo.jpg", content: new Uint8Array(bytes) }];
+    await commons.email.send({ from: "Shop", to: "ann@example.com", subject: "Photo", text_body: "Here it is.", attachments });
+    return (await commons.email.outbox()).mails.length;
+  },
+  set: ({ bytes }) => commons.cache.set({ key: "a", value: "x".repeat(bytes) }).catch((error) => error.reason),
   // The first attempt fails after a write that depends on the reply.
   async retried({ key, gate }) {
     const value = String((await embed())[99][0]);

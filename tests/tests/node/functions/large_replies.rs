@@ -1,4 +1,4 @@
-//! Tests that code receives replies of the sizes that the endpoints allow, and that its retries get them again.
+//! Tests that code sends and receives the sizes that the endpoints allow, and that its retries get large replies again.
 
 use super::{TIMEOUT, assert_error, node};
 use anyhow::Result;
@@ -73,6 +73,22 @@ async fn the_largest_replies_arrive_if_they_fit_into_the_functions_memory() -> R
         assert_eq!(run("usual", task).await?["response"], json!({ "size": size }), "{task}");
     }
     assert_error(&run("small", "space").await?, "limit_exceeded", "its 4 MiB of memory");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_request_may_be_as_large_as_its_endpoint_and_the_functions_memory_allow() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    call(&http, "_/SetSetting", json!({"key": "email.outbox", "value": "true"})).await?.done()?;
+    http.deploy("usual", SOURCE, json!({"entrypoint": "handle", "timeout": 60})).await?;
+    let run = async |request: Value| {
+        call(&http, "function/Call", json!({"name": "usual", "request": request})).await?.json()
+    };
+    assert_eq!(run(json!({"task": "attach", "bytes": 8_000_000})).await?["response"], json!({"size": 1}));
+    let set = |bytes: usize| run(json!({"task": "set", "bytes": bytes}));
+    assert_eq!(set(3 << 20).await?["response"], json!({"size": "too_large"}));
+    assert_error(&set(13 << 20).await?, "limit_exceeded", "a request is longer");
     node.check_no_panic()
 }
 

@@ -114,6 +114,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
                 bail!(Unchecked);
             }
             session.requests.start(&state.call, json, data)?;
+            state.call.charge_held()?;
         }
         "wait" => session.next = Next::Wait(from_slice(json)?),
         "log" => {

@@ -1,15 +1,17 @@
 //! The requests that a script makes of the node: calls of the catalogue, and operations on streams.
 
 use super::order::{Next, Order};
-use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size};
+use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size, json_of_call};
+use crate::child::held::Share;
 use crate::child::simulated::Simulated;
 use crate::protocol::{REQUESTS_MAX, Reply, Request, read_with_body};
 use guest::engine::lockstep::{self, Pause, Resume};
 use guest::engine::slots::{IDLE_AFTER, SLEEP_MIN};
-use guest::engine::{Failure, HostCall, STREAM_BYTES_MAX, StreamCall};
+use guest::engine::{CALL_BYTES_MAX, Failure, HostCall, STREAM_BYTES_MAX, StreamCall};
 use guest::http::{Header, HttpRequest, HttpResponse};
 use serde::Deserialize;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use wasmtime::{Result, bail, ensure};
@@ -46,13 +48,14 @@ type Channel = (mpsc::UnboundedSender<(u32, Reply)>, mpsc::UnboundedReceiver<(u3
 pub struct Requests {
     /// It is created on first use.
     channel: Option<Channel>,
-    /// The tickets of the calls of the catalogue whose replies the prelude has not yet taken.
-    calls: Vec<u32>,
+    /// The calls of the catalogue whose replies the prelude has not yet taken, by ticket.
+    calls: BTreeMap<u32, Share>,
     /// The number of requests whose replies the prelude has not yet taken.
     in_flight: usize,
     written_bytes: usize,
     /// Under the virtual clock of `commons test`, requests are collected here and sent when the script next pauses.
-    unsent: Vec<(u32, lockstep::Request)>,
+    /// Each has the length of its payload.
+    unsent: Vec<((u32, lockstep::Request), usize)>,
     order: Order,
 }
 
@@ -62,12 +65,12 @@ impl Requests {
         let (ticket, operation): (u32, Operation) = serde_json::from_slice(json)?;
         let check =
             |url: &str, headers: &[Header], body: &[u8]| check_size("a request", call.limits, url, headers, body);
-        let text = |data: &[u8]| String::from_utf8_lossy(data).into_owned();
+        let length = data.len();
         let request = match operation {
             Operation::Call(service, endpoint, key) => {
-                check(&format!("{service}{endpoint}{key}"), &[], &data)?;
-                self.calls.push(ticket);
-                Request::Call(HostCall::Call { service, endpoint, json: text(&data), key })
+                let json = json_of_call(call.limits, &format!("{service}{endpoint}{key}"), &data)?;
+                self.calls.insert(ticket, call.link.held.share(json.len()));
+                Request::Call(HostCall::Call { service, endpoint, json, key })
             }
             Operation::Fetch(stream, method, url, pairs, follows_redirects, has_more) => {
                 let request = HttpRequest::default().method(method).url(url).headers(headers(pairs)).body(Bytes(data));
@@ -76,7 +79,8 @@ impl Requests {
             }
             Operation::Open(stream, service, endpoint) => {
                 check(&format!("{service}{endpoint}"), &[], &data)?;
-                Request::Stream(stream, StreamCall::Open { service, endpoint, json: text(&data) })
+                let json = String::from_utf8_lossy(&data).into_owned();
+                Request::Stream(stream, StreamCall::Open { service, endpoint, json })
             }
             Operation::Respond(stream, status, pairs, has_more) => {
                 let response = response(status, pairs, data);
@@ -100,9 +104,9 @@ impl Requests {
             self.order.start(&mut tape, ticket, &request);
         }
         match (request, call.simulated.is_some()) {
-            (Request::Call(call), true) => self.unsent.push((ticket, lockstep::Request::Call(call))),
+            (Request::Call(call), true) => self.unsent.push(((ticket, lockstep::Request::Call(call)), length)),
             (Request::Stream(stream, call), true) => {
-                self.unsent.push((ticket, lockstep::Request::Stream(stream, call)))
+                self.unsent.push(((ticket, lockstep::Request::Stream(stream, call)), length))
             }
             (request, _) => self.send(call, ticket, request)?,
         }
@@ -117,9 +121,9 @@ impl Requests {
         ensure!(self.in_flight < REQUESTS_MAX, "too many calls are in flight");
         self.in_flight += 1;
         let sender = self.channel().0.clone();
-        let unread = call.link.unread.clone();
+        let held = call.link.held.clone();
         call.link.request(request, move |reply| {
-            reply.iter().for_each(|reply| unread.add(&reply.response.body.0));
+            reply.iter().for_each(|reply| held.add(reply.response.body.0.len()));
             drop(sender.send((ticket, reply)));
         });
         Ok(())
@@ -153,9 +157,10 @@ impl Requests {
         &mut self,
         call: &Call,
         clock: &Simulated,
+        requests: Vec<(u32, lockstep::Request)>,
         timeout: Option<Duration>,
     ) -> Result<Option<(u32, Reply)>> {
-        let pause = Pause { requests: std::mem::take(&mut self.unsent), timeout, logs: call.log.take() };
+        let pause = Pause { requests, timeout, logs: call.log.take() };
         self.send(call, 0, Request::Pause(pause))?;
         let Some((_, Ok(resumed))) = self.receive(call, None).await? else {
             bail!("the host did not resume the script")
@@ -163,16 +168,34 @@ impl Requests {
         let Some(Resume { now, reply }) = read_with_body(&mut &resumed.response.body.0[..]) else {
             bail!("the host resumed the script with a message that is not valid")
         };
-        call.link.unread.remove(&resumed.response.body.0);
+        call.link.held.remove(resumed.response.body.0.len());
         clock.advance_to(now);
         Ok(reply)
     }
 
     async fn next_arrival(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
-        match &call.simulated {
-            Some(clock) => self.pause(call, clock, timeout).await,
-            None => self.receive(call, timeout).await,
+        let Some(clock) = &call.simulated else { return self.receive(call, timeout).await };
+        // Requests that are too large for one message take several pauses, in which no time passes.
+        loop {
+            let requests = self.take_unsent();
+            if self.unsent.is_empty() {
+                return self.pause(call, clock, requests, timeout).await;
+            }
+            if let Some(arrival) = self.pause(call, clock, requests, Some(Duration::ZERO)).await? {
+                return Ok(Some(arrival));
+            }
         }
+    }
+
+    /// Takes the first unsent requests, as many as fit into one message.
+    fn take_unsent(&mut self) -> Vec<(u32, lockstep::Request)> {
+        let mut total = 0;
+        let fitting = self.unsent.iter().take_while(|(_, length)| {
+            total += length;
+            total <= CALL_BYTES_MAX
+        });
+        let count = fitting.count();
+        self.unsent.drain(..count).map(|(request, _)| request).collect()
     }
 
     /// Returns the reply that the script must get next, or `None` if its timer comes first.
@@ -203,11 +226,11 @@ impl Requests {
     /// when the script ends, and may not have sent them yet, because it first stores the journal.
     pub async fn finish_calls(&mut self, call: &Call) {
         let until = call.running_time() + FINISH_WITHIN;
-        self.calls.retain(|open| self.order.arrived.iter().all(|(ticket, _)| ticket != open));
+        self.calls.retain(|open, _| self.order.arrived.iter().all(|(ticket, _)| ticket != open));
         while !self.calls.is_empty() {
             let left = until.saturating_sub(call.running_time());
             let Ok(Some((ticket, _))) = self.next_arrival(call, Some(left)).await else { return };
-            self.calls.retain(|open| *open != ticket);
+            self.calls.remove(&ticket);
         }
     }
 
@@ -217,9 +240,9 @@ impl Requests {
         let timeout = ms.map(|ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
         let Some((ticket, reply)) = self.next_in_order(call, timeout).await? else { return Ok(None) };
         if let (Ok(reply), None) = (&reply, &call.simulated) {
-            call.link.unread.remove(&reply.response.body.0);
+            call.link.held.remove(reply.response.body.0.len());
         }
-        let is_call = self.calls.extract_if(.., |open| *open == ticket).next().is_some();
+        let is_call = self.calls.remove(&ticket).is_some();
         Ok(Some(match reply {
             Ok(reply) if is_call => (format!(r#"{{"ticket":{ticket}}}"#), reply.response.body.0),
             Ok(reply) => {
