@@ -134,7 +134,7 @@ impl System {
             AcknowledgeLossesRequest::ENDPOINT => losses::acknowledge(self, call).await,
             MigrateAccountRequest::ENDPOINT => migration::run::migrate_account(self, call).await,
             UpgradeReportRequest::ENDPOINT => migration::report::read(self, call).await,
-            DismissUpgradeReportRequest::ENDPOINT => migration::report::dismiss(self).await,
+            DismissUpgradeReportRequest::ENDPOINT => migration::report::dismiss(self, call).await,
             ReviewUpgradeRequest::ENDPOINT => migration::report::review(self, call, call_service).await,
             name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
         };

@@ -4,6 +4,7 @@
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
 use crate::call::Call;
+use crate::system::migration::UpgradeReportRequest;
 use crate::system::outcome::OutcomeRequest;
 use crate::test_service::*;
 use std::time::{Duration, Instant};
@@ -107,4 +108,16 @@ async fn p6_an_outcome_lookup_fails_while_the_nodes_clocks_are_off() {
         let call = Call { deadline, ..TestNode::call_of("alice", &requested, RequestId::None) };
         cluster.send::<OutcomeRequest>(1, call).await.expect_err("the lookup must fail while all clocks are off");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_report_of_an_upgrade_gives_up_at_its_callers_deadline() {
+    let cluster = Cluster::of(|node, _| node != 3, |_| service()).await;
+    for node in [1, 2] {
+        cluster.next(node, vec![Fate::NotSent; 100_000]);
+    }
+    let deadline = Instant::now() + Duration::from_millis(300);
+    let call = Call { deadline, ..TestNode::call_of("alice", &UpgradeReportRequest::default(), RequestId::None) };
+    let answer = tokio::time::timeout(Duration::from_secs(20), cluster.send::<UpgradeReportRequest>(3, call)).await;
+    answer.expect("the call must end at its deadline").expect_err("no replica can be reached");
 }

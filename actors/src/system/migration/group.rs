@@ -5,7 +5,6 @@ use super::run::Run;
 use super::seek::{entities, first_account};
 use super::{MIGRATION_FAILED, UpgradeReportRequest, declared};
 use crate::call::Call;
-use crate::clock::monotonic_now;
 use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{GroupResult, GroupsRequest, MigrationPage, PeerRequest};
@@ -22,15 +21,13 @@ use sdk::runtime::{Op, Order, Rows, TIMERS};
 use sdk::{Error, Read, Tx};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 use wire::{Bytes, Endpoint};
 
-/// The time limit of one task.
-const TIMEOUT: Duration = Duration::from_secs(30);
 /// How many commands are queued at the same time.
 const CONCURRENCY: usize = 64;
 
@@ -67,12 +64,18 @@ struct Commit {
 }
 
 /// Runs `task` from the key `from` on, through whichever node can serve the group.
-pub(super) async fn run(system: &System, group: GroupId, task: &Task, from: Bytes) -> Result<MigrationPage, Error> {
+pub(super) async fn run(
+    system: &System,
+    group: GroupId,
+    task: &Task,
+    from: Bytes,
+    deadline: Instant,
+) -> Result<MigrationPage, Error> {
     let call = Call {
         account: SERVICE.into(),
         endpoint: Endpoint::of::<UpgradeReportRequest>(),
         request_id: RequestId::None,
-        deadline: monotonic_now() + TIMEOUT,
+        deadline,
         trace: Default::default(),
         body: encode(&(task, from))?.into(),
         stale_ok: false,

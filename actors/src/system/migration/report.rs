@@ -10,6 +10,7 @@ use sdk::migration::{ReviewRequest, ReviewResponse};
 use sdk::runtime::{cursor, keys};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::time::Instant;
 use wire::Bytes;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
@@ -21,7 +22,7 @@ pub(crate) async fn read(system: &System, call: Call) -> Result<Vec<u8>, Error> 
     let task = Task::Report(Some(request.account).filter(|account| !account.is_empty()));
     let (mut nth, mut from): (usize, Bytes) = read_cursor(&request.cursor)?;
     while let Some(group) = system.cluster.data_groups().nth(nth) {
-        let page = group::run(system, group, &task, from).await?;
+        let page = group::run(system, group, &task, from, call.deadline).await?;
         (nth, from) = page.next.map_or((nth + 1, Bytes::default()), |next| (nth, next));
         if !page.findings.is_empty() {
             let cursor = cursor::write(&encode(&(nth, from))?);
@@ -32,9 +33,9 @@ pub(crate) async fn read(system: &System, call: Call) -> Result<Vec<u8>, Error> 
     encode(&UpgradeReportResponse::default())
 }
 
-pub(crate) async fn dismiss(system: &System) -> Result<Vec<u8>, Error> {
+pub(crate) async fn dismiss(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     for group in system.cluster.data_groups().collect::<Vec<_>>() {
-        group::run(system, group, &Task::Dismiss, Bytes::default()).await?;
+        group::run(system, group, &Task::Dismiss, Bytes::default(), call.deadline).await?;
     }
     encode(&DismissUpgradeReportResponse {})
 }
@@ -61,7 +62,7 @@ pub(crate) async fn review(
         return encode(&UpgradeReportResponse::default());
     };
     let mut findings = vec![];
-    match first_account(system, endpoint.service, &at.accounts).await? {
+    match first_account(system, endpoint.service, &at.accounts, call.deadline).await? {
         None => at = ReviewPosition { nth: at.nth + 1, ..ReviewPosition::default() },
         Some(account) => {
             let request = serde_json::to_value(ReviewRequest { cursor: at.within }).map_err(unreadable)?;
@@ -82,12 +83,17 @@ pub(crate) async fn review(
 }
 
 /// Returns the first account from the key `from` on that has rows of `service` in any group.
-async fn first_account(system: &System, service: &str, from: &Bytes) -> Result<Option<String>, Error> {
+async fn first_account(
+    system: &System,
+    service: &str,
+    from: &Bytes,
+    deadline: Instant,
+) -> Result<Option<String>, Error> {
     let (task, mut accounts) = (Task::FirstAccount(service.into()), vec![]);
     for group in system.cluster.data_groups().collect::<Vec<_>>() {
         let mut next = Some(from.clone());
         while let Some(from) = next {
-            let page = group::run(system, group, &task, from).await?;
+            let page = group::run(system, group, &task, from, deadline).await?;
             accounts.extend(page.account);
             next = page.next;
         }

@@ -20,6 +20,8 @@ use wire::{Bytes, Format};
 const CONCURRENCY: usize = 8;
 /// `_.MigrateAccount` begins no further round after this time.
 const CALL_TIME: Duration = Duration::from_secs(1);
+/// The time limit of one task in one group.
+const TASK_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One application of the migration.
 #[derive(Clone, Serialize, Deserialize)]
@@ -69,7 +71,9 @@ impl Run {
             false => position.pending.clone(),
         };
         let task = &task;
-        let work = |(group, from)| async move { group::run(system, group, task, from).await.map(|page| (group, page)) };
+        let work = |(group, from)| async move {
+            group::run(system, group, task, from, monotonic_now() + TASK_TIMEOUT).await.map(|page| (group, page))
+        };
         let pages: Vec<_> = stream::iter(pending).map(work).buffered(CONCURRENCY).try_collect().await?;
         let timers = pages.iter().map(|(_, page)| page.timers).sum();
         position.done += pages.iter().map(|(_, page)| page.visited).sum::<u64>();

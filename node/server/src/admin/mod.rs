@@ -90,7 +90,7 @@ async fn ask<R: wire::Request>(
         deadline: call.deadline.min(Instant::now() + within),
         ..call.clone()
     };
-    // A node that has not reached a quorum since its start holds some calls beyond their deadline.
+    // The doctor must answer even if the part of the node that it asks is stuck.
     let answer = tokio::time::timeout_at(asked.deadline.into(), router.call(asked)).await;
     match answer.map_err(|_| NO_ANSWER.refuse("no group's leader has answered in time"))?? {
         Answer::Reply(reply) => wire::endpoint::decode(&reply),
