@@ -81,6 +81,8 @@ api_types! {
         pub keys: Option<Vec<u32>>,
         /// The size of the replaced record.
         pub replaced_bytes: u32,
+        /// The id of the record. It is empty if the change concerns the whole table.
+        pub id: String,
     }
 
     /// A range of a table's versions.

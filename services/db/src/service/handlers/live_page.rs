@@ -162,7 +162,7 @@ async fn wake(cx: &Cx, target: &Target, table: &str, subscription: &Subscription
         if !table.is_empty()
             && let Poll::Ready(result) = changed.as_mut().poll(task)
         {
-            return Poll::Ready(result.map(|()| Wake::Changed));
+            return Poll::Ready(result.map(|_| Wake::Changed));
         }
         match target.kind {
             Kind::Standalone => {

@@ -57,8 +57,14 @@ impl Held {
         Some(if old.is_some() { "update" } else { "create" })
     }
 
-    pub fn remove(&mut self, id: &str) {
-        self.digest ^= self.versions.remove(id).map_or(0, |old| hash(id, old));
+    /// Forgets a record, and returns whether it was held.
+    pub fn remove(&mut self, id: &str) -> bool {
+        self.versions.remove(id).inspect(|old| self.digest ^= hash(id, *old)).is_some()
+    }
+
+    /// Fails if the result has too many records with this one.
+    pub fn check_room(&self, id: &str) -> Result<()> {
+        check_size(self.versions.len() + usize::from(!self.versions.contains_key(id)))
     }
 
     /// Returns the ids that are held but are not among `found`.

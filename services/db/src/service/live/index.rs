@@ -7,8 +7,11 @@
 use super::log::{self, Log, SYNC_AFTER};
 use crate::api::inner::*;
 use sdk::Time;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::task::Waker;
+
+/// A watcher tests up to this many changed records one by one.
+const RECORDS_MAX: usize = 64;
 
 #[derive(Default)]
 pub struct Index {
@@ -30,6 +33,8 @@ struct Entry {
     is_outdated: bool,
     /// The changes that the watcher has yet to look at.
     pending: Vec<VersionRange>,
+    /// What those changes can affect, if the watcher runs its query again.
+    affected: Affected,
     /// The version under which the watcher was last put into the queue for a `sync`.
     sent: i64,
     /// The version of the `sync` that it may send.
@@ -42,6 +47,15 @@ struct Filed {
     keys: Vec<Option<u32>>,
 }
 
+/// The part of a query's result that may have changed.
+#[derive(Default)]
+pub enum Affected {
+    /// Only these records of the watcher's own table.
+    Records(BTreeSet<String>),
+    #[default]
+    All,
+}
+
 /// What a watcher that follows the change log does next.
 pub enum Next {
     Register,
@@ -50,7 +64,12 @@ pub enum Next {
 }
 
 impl Entry {
-    fn note(&mut self, is_source: bool, range: VersionRange) {
+    /// `own_id` is the changed record if no other depends on it, and otherwise empty.
+    fn note(&mut self, is_source: bool, range: VersionRange, own_id: &str) {
+        match &mut self.affected {
+            Affected::Records(ids) if !own_id.is_empty() && ids.len() < RECORDS_MAX => _ = ids.insert(own_id.into()),
+            affected => *affected = Affected::All,
+        }
         let is_full = self.pending.len() == CHANGES_AT_ONCE;
         match self.pending.last_mut() {
             _ if is_source => self.is_outdated = true,
@@ -64,7 +83,8 @@ impl Index {
     /// Adds a watcher and returns its number. If it follows the change log, `feed` has its position.
     pub fn add(&mut self, all: Vec<Interests>, feed: Option<&FeedRequest>) -> u64 {
         self.newest_watcher += 1;
-        let mut entry = Entry::default();
+        let affected = if feed.is_some() { Affected::All } else { Affected::Records(BTreeSet::new()) };
+        let mut entry = Entry { affected, ..Entry::default() };
         for Interests { own, rule, related } in all {
             // An end user's query is not applied to the changes from before their stream was opened.
             let opened = feed.filter(|feed| feed.filter.bindings.reader.is_some()).map_or(0, |feed| feed.filter.opened);
@@ -97,7 +117,7 @@ impl Index {
         let mut missed = log.since(after, |change| log::concerns(change, clauses(change)));
         let known = after.max(log.position.version);
         missed.extend((known < opened).then_some(VersionRange { after: known, until: opened }));
-        missed.into_iter().for_each(|range| entry.note(interest.is_source, range));
+        missed.into_iter().for_each(|range| entry.note(interest.is_source, range, ""));
 
         interest.position.version = after;
         log.history_users += usize::from(interest.needs_history);
@@ -136,7 +156,7 @@ impl Index {
                 let Interest { position, clauses, is_source, .. } = &entry.interests[at].interest;
                 if change.version > position.version && log::concerns(&change, clauses) {
                     let is_source = *is_source;
-                    entry.note(is_source, range.clone());
+                    entry.note(is_source, range.clone(), if at == 0 { &change.id } else { "" });
                     self.wake(watcher);
                 }
             }
@@ -174,10 +194,12 @@ impl Index {
         self.watchers.get(&watcher).is_none_or(|entry| entry.is_outdated)
     }
 
-    /// Returns whether the watcher must run its query again, and forgets the changes so far.
-    pub fn take_changes(&mut self, watcher: u64) -> bool {
-        let entry = self.watchers.get_mut(&watcher);
-        entry.is_none_or(|entry| !std::mem::take(&mut entry.pending).is_empty() || entry.is_outdated)
+    /// Returns what the watcher must read again, if anything, and forgets the changes so far.
+    pub fn take_changes(&mut self, watcher: u64) -> Option<Affected> {
+        let Some(entry) = self.watchers.get_mut(&watcher) else { return Some(Affected::All) };
+        let has_changes = !std::mem::take(&mut entry.pending).is_empty();
+        let affected = std::mem::replace(&mut entry.affected, Affected::Records(BTreeSet::new()));
+        if entry.is_outdated { Some(Affected::All) } else { has_changes.then_some(affected) }
     }
 
     /// Moves `after` past the changes that do not concern a watcher, and returns its next step if there is one. `sent`

@@ -74,6 +74,9 @@ fn read_log(section: &View, after: i64, bytes: &mut usize) -> Result<Vec<Fingerp
 
 fn of_change(section: &View, change: &Logged, bytes: &mut usize) -> Result<Fingerprint> {
     let (mut found, mut records) = (Fingerprint::default().version(change.version), vec![]);
+    if matches!(change.op.as_str(), "create" | "update" | "delete") {
+        found.id.clone_from(&change.id);
+    }
     if matches!(change.op.as_str(), "update" | "delete") {
         let Some(old) = history::before(section, change.version)? else { return Ok(found) };
         *bytes += old.json.len();

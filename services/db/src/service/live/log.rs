@@ -42,7 +42,7 @@ pub fn concerns(change: &Fingerprint, clauses: &[Vec<u32>]) -> bool {
 }
 
 fn size(change: &Fingerprint) -> usize {
-    64 + 4 * change.keys.as_ref().map_or(0, Vec::len)
+    64 + change.id.len() + 4 * change.keys.as_ref().map_or(0, Vec::len)
 }
 
 impl Log {

@@ -3,7 +3,7 @@
 //! A service has no background tasks, so one of the sleeping streams, the *reader*, follows the changes for all. It
 //! passes that job on as soon as it has anything else to do, so a slow client delays nobody.
 
-use super::index::{Index, Next};
+use super::index::{Affected, Index, Next};
 use crate::api::inner::*;
 use crate::service::table::history::RENEW_AFTER;
 use sdk::prelude::*;
@@ -73,18 +73,20 @@ impl Subscription {
     }
 
     /// Makes [`changed`](Self::changed) report what may alter the results of these queries from now on. Call it before
-    /// each run of the queries. It does nothing if they are still covered.
-    pub async fn cover(&mut self, queries: &[InterestsRequest]) -> Result<()> {
-        if self.covered != queries || self.state().index.is_outdated(self.watcher) {
+    /// each run of the queries. It does nothing if they are still covered. Otherwise it forgets the changes so far, and
+    /// returns `true`.
+    pub async fn cover(&mut self, queries: &[InterestsRequest]) -> Result<bool> {
+        let is_new = self.covered != queries || self.state().index.is_outdated(self.watcher);
+        if is_new {
             self.register(queries, None).await?;
             self.covered = queries.to_vec();
         }
-        Ok(())
+        Ok(is_new)
     }
 
     /// Waits until the covered queries must run again. This method is cancel-safe.
-    pub async fn changed(&self) -> Result<()> {
-        self.wait(|index| index.take_changes(self.watcher).then_some(())).await
+    pub async fn changed(&self) -> Result<Affected> {
+        self.wait(|index| index.take_changes(self.watcher)).await
     }
 
     /// Waits until a watcher that follows the change log has something to do, and moves `request.after` past the

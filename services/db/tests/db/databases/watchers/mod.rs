@@ -58,6 +58,30 @@ fn a_write_costs_calls_only_for_the_watchers_that_it_concerns() {
 }
 
 #[test]
+fn a_watch_through_a_reference_tests_only_the_changed_record() {
+    let calls = [3, 60].map(|tasks| {
+        let s = teams("team.founder == $user", 2);
+        write(&s, (0..tasks).map(|n| create("tasks", n, json!({"team": "1"}))));
+        let (node, mut streams) = watching(&s, 2, "");
+        let changes = [
+            create("tasks", "a", json!({"team": "1"})),
+            update("tasks", "a", json!({"done": true})),
+            update("tasks", "a", json!({"team": "0"})),
+        ];
+        let calls = changes.map(|change| {
+            write(&s, [change]);
+            node.run(&mut streams)
+        });
+        assert_eq!(
+            streams.iter().map(|it| super::teams::ops(&it.items)).collect::<Vec<_>>(),
+            ["createa", "createa updatea deletea"]
+        );
+        calls
+    });
+    assert_eq!(calls[0], calls[1]);
+}
+
+#[test]
 fn sleeping_watchers_take_turns_for_a_sync_and_can_always_resume() {
     let s = teams("owner == $user", 0);
     let (node, mut streams) = watching(&s, 240, "");
