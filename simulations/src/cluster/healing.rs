@@ -161,7 +161,12 @@ impl World {
         }
         let mut after = newest.clone();
         if controller::plan(&mut after).is_err() || after != *newest || !planning::departing(newest).is_empty() {
-            return Some("the placement controller still has changes to make".into());
+            let (placed, departing) = (&newest.topology.placed, planning::departing(newest));
+            return Some(format!(
+                "the placement controller still has changes to make: {departing:?} should leave {placed:?}, with the \
+                 duties {:?} and {:?}",
+                newest.duties, newest.voters
+            ));
         }
         let current = newest.topology.placed.iter().map(|placed| placed.replica).collect();
         let holders: BTreeSet<NodeId> = newest.topology.placed.iter().map(|placed| placed.node).collect();
