@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use tests::http::Http;
-use tests::wait;
+use tests::{Setup, Verb, wait};
 use tokio::net::TcpListener;
 
 const SOURCE: &str = include_str!("large_replies.js");
@@ -77,14 +77,12 @@ async fn the_largest_replies_arrive_if_they_fit_into_the_functions_memory() -> R
 }
 
 #[tokio::test]
-async fn a_request_may_be_as_large_as_its_endpoint_and_the_functions_memory_allow() -> Result<()> {
-    let node = node().await?;
+async fn a_request_may_be_as_large_as_its_endpoint_allows() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.start().await?;
     let http = node.caller();
-    call(&http, "_/SetSetting", json!({"key": "email.outbox", "value": "true"})).await?.done()?;
     http.deploy("usual", SOURCE, json!({"entrypoint": "handle", "timeout": 60})).await?;
-    let run = async |request: Value| {
-        call(&http, "function/Call", json!({"name": "usual", "request": request})).await?.json()
-    };
+    let run =
+        async |request: Value| call(&http, "function/Call", json!({"name": "usual", "request": request})).await?.json();
     assert_eq!(run(json!({"task": "attach", "bytes": 8_000_000})).await?["response"], json!({"size": 1}));
     let set = |bytes: usize| run(json!({"task": "set", "bytes": bytes}));
     assert_eq!(set(3 << 20).await?["response"], json!({"size": "too_large"}));
