@@ -1,10 +1,10 @@
 //! Adapts a replica's rows to the [`Rows`] trait through which the SDK reads them.
 
 use bytes::Bytes;
-use sdk::runtime::{Order, Rows};
+use sdk::runtime::{Flow, OnRow, Order, Rows};
 use sdk::{Error, Time};
 use std::cell::RefCell;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use storage::replica;
 use storage::state::{self, View};
 use wire::error::reasons;
@@ -18,11 +18,23 @@ impl Rows for Committed<'_> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
-        let order = match order {
-            Order::Ascending => state::Order::Ascending,
-            Order::Descending => state::Order::Descending,
-        };
-        self.0.scan(from..to, order, limit).map_err(engine_error)
+        self.0.scan(from..to, stored_order(order), limit).map_err(engine_error)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, _: usize, row: OnRow) -> Flow {
+        let mut flow = Ok(ControlFlow::Continue(()));
+        let visited = self.0.visit(from..to, stored_order(order), &mut |key, value| {
+            flow = row(key, value);
+            *flow.as_ref().unwrap_or(&ControlFlow::Break(()))
+        });
+        visited.map_err(engine_error).and(flow)
+    }
+}
+
+fn stored_order(order: Order) -> state::Order {
+    match order {
+        Order::Ascending => state::Order::Ascending,
+        Order::Descending => state::Order::Descending,
     }
 }
 

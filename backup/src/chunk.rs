@@ -32,14 +32,14 @@ pub(crate) fn encode(rows: &dyn View, from: &[u8], keys: &Keys) -> Result<Encode
         // The bookkeeping rows change all the time. They have other tags than the services' rows, and get their own
         // chunks.
         if is_full || *tag.get_or_insert(key.first().copied()) != key.first().copied() {
-            next = Some(key);
+            next = Some(Bytes::copy_from_slice(key));
             return ControlFlow::Break(());
         }
-        for part in [&key, &value] {
+        for part in [key, value] {
             plain.extend_from_slice(&(part.len() as u32).to_le_bytes());
             plain.extend_from_slice(part);
         }
-        let is_boundary = || xxhash_rust::xxh3::xxh3_64(&key) % BYTES_MEAN < (key.len() + value.len()) as u64;
+        let is_boundary = || xxhash_rust::xxh3::xxh3_64(key) % BYTES_MEAN < (key.len() + value.len()) as u64;
         is_full = plain.len() >= BYTES_MAX || plain.len() >= BYTES_MIN && is_boundary();
         ControlFlow::Continue(())
     });

@@ -3,7 +3,7 @@
 use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
 use crate::runtime::seal::{derive, frame};
-use crate::runtime::{Order, Rows, grace, value::Value};
+use crate::runtime::{Flow, OnRow, Order, Rows, grace, in_portions, value::Value};
 use crate::scan::Scan;
 use crate::section;
 use crate::table::{RawLayout, Stored, key_bytes};
@@ -22,6 +22,11 @@ pub trait Read {
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>>;
     #[doc(hidden)]
     fn raw_scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>>;
+    /// See [`Rows::visit`].
+    #[doc(hidden)]
+    fn raw_visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        in_portions(&|from, to, limit| self.raw_scan(from, to, order, limit), from, to, order, portion, row)
+    }
 
     #[doc(hidden)]
     fn active_format(&self) -> Format {
@@ -339,6 +344,12 @@ impl Read for View<'_> {
         match self.rows {
             Source::Snapshot(rows) => rows.scan(from, to, order, limit),
             Source::Reader(reader) => reader.raw_scan(from, to, order, limit),
+        }
+    }
+    fn raw_visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        match self.rows {
+            Source::Snapshot(rows) => rows.visit(from, to, order, portion, row),
+            Source::Reader(reader) => reader.raw_visit(from, to, order, portion, row),
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::index::{Sorts, is_live};
 use crate::read::{has_expired, page_limit};
 use crate::runtime::keys::{RowKey, successor};
-use crate::runtime::{Order, broken_row, cursor, value::Value};
+use crate::runtime::{Flow, Order, broken_row, cursor, value::Value};
 use crate::section;
 use crate::table::{RawLayout, Stored, key_bytes, whole_key};
 use crate::{Index, Limit, Read, Result, Table, TableKey};
@@ -11,6 +11,7 @@ use bytes::{Buf, Bytes};
 use std::any::Any;
 use std::borrow::Cow;
 use std::marker::PhantomData;
+use std::ops::ControlFlow;
 
 /// How many rows a scan reads in one batch after it has encountered expired rows.
 const READ_ON_ROWS: usize = 16;
@@ -55,6 +56,45 @@ struct Found {
 impl<'a, K: TableKey, V: Stored> Scan<'a, K, V> {
     pub(crate) fn of(reader: &'a dyn Read, table: &'a Table<K, V>) -> Self {
         Scan::new(reader, table, None, whole_key)
+    }
+
+    /// Lends each row that has not expired to `visit`, until it returns a break. It is for long scans of a table by its
+    /// key, which it reads with one iterator and without copies. [`Scan::within`] does not apply.
+    #[doc(hidden)]
+    pub fn each(self, visit: &mut dyn FnMut(LentRow<'_, K, V>) -> Flow) -> Flow {
+        let RawScan { reader, layout, index, prefix, from, to, order, .. } = &self.raw;
+        assert!(index.is_none(), "the rows of an index cannot be lent");
+        reader.raw_visit(from, to, *order, layout.portion(), &mut |key, stored| {
+            let (header, payload) = Value::split(layout.name, stored)?;
+            if has_expired(*reader, layout, &header)? {
+                return Ok(ControlFlow::Continue(()));
+            }
+            visit(LentRow { table: self.table, key: &key[prefix.as_bytes().len()..], version: header.version, payload })
+        })
+    }
+}
+
+/// A row that [`Scan::each`] lends.
+#[doc(hidden)]
+pub struct LentRow<'r, K, V: 'static> {
+    table: &'r Table<K, V>,
+    /// The encoded key.
+    pub key: &'r [u8],
+    version: u8,
+    payload: &'r [u8],
+}
+
+impl<'r, K: TableKey, V: Stored> LentRow<'r, K, V> {
+    pub fn value(&self) -> Result<V> {
+        self.table.layout.decode_payload(self.version, self.payload)
+    }
+
+    /// Decodes the value as `B`, which has the fields of `V` but borrows their text.
+    pub fn borrowed<B: serde::Deserialize<'r> + From<V>>(&self) -> Result<B> {
+        if self.version != self.table.layout.version {
+            return self.value().map(B::from);
+        }
+        wire::codec::decode_borrowed(self.payload).map_err(|why| broken_row(self.table.name(), why))
     }
 }
 

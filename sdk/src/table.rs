@@ -62,11 +62,15 @@ impl<V: Stored> Layout<V> {
     }
 
     pub(crate) fn decode(&self, stored: &Value) -> Result<V> {
-        let decoded = if stored.version == self.version {
-            codec::decode(&stored.payload)
+        self.decode_payload(stored.version, &stored.payload)
+    }
+
+    pub(crate) fn decode_payload(&self, version: u8, payload: &[u8]) -> Result<V> {
+        let decoded = if version == self.version {
+            codec::decode(payload)
         } else {
-            let read = self.older[self.older_slot(stored.version)?].expect("each older version has a function");
-            read(&stored.payload)
+            let read = self.older[self.older_slot(version)?].expect("each older version has a function");
+            read(payload)
         };
         decoded.map_err(|e| broken_row(self.name, e))
     }

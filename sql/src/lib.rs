@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! node ── Start ──────────────► child   creates empty tables, and compiles the statement
-//!      ◄─ the tables it reads ─
+//!      ◄─ what it needs ───────         the tables that it reads, and conditions on their records
 //!      ── Some(Batch), … ─────►         stores the columns that the statement reads
 //!      ── None ───────────────►         runs the statement
 //!      ◄─ Answer ──────────────

@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use service_support_sql::{
-    Answer, Batch, Comparisons, Engine, Query, SQL_FAILED, SQL_MEMORY_LIMIT, SQL_TIME_LIMIT, Session,
+    Answer, Batch, Comparisons, Engine, Needed, Query, SQL_FAILED, SQL_MEMORY_LIMIT, SQL_TIME_LIMIT, Session,
 };
 use std::collections::BTreeMap;
 use std::io;
@@ -141,7 +141,7 @@ impl Session for Process {
         self.memory_bytes = self.memory_bytes.min(bytes);
     }
 
-    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>> {
+    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<Needed>, Error>> {
         Box::pin(async move {
             let comparisons = std::mem::take(&mut self.comparisons);
             self.send(frame::Start { query, comparisons, memory_bytes: self.memory_bytes }).await?;

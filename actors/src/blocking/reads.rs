@@ -8,7 +8,7 @@ use super::{SLOW, SlowRuns, preemption};
 use crate::clock::monotonic_now;
 use bytes::Bytes;
 use sdk::Error;
-use sdk::runtime::{Order, Rows};
+use sdk::runtime::{Flow, OnRow, Order, Rows};
 use std::cell::Cell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -125,9 +125,9 @@ impl Budgeted<'_> {
             .ok_or_else(|| reasons::OVERLOADED.refuse("the read is too long"))
     }
 
-    fn spend<'r>(&self, rows: impl ExactSizeIterator<Item = &'r Bytes>) -> Result<(), Error> {
-        let count = rows.len().max(1);
-        let bytes: usize = rows.map(|row| row.len().min(ROW_BYTES_MAX)).sum();
+    fn spend(&self, sizes: impl ExactSizeIterator<Item = usize>) -> Result<(), Error> {
+        let count = sizes.len().max(1);
+        let bytes: usize = sizes.map(|size| size.min(ROW_BYTES_MAX)).sum();
         // A larger budget allows more rows, but no more bytes.
         let weight = self.budget.get() / BUDGET_ROWS;
         self.spent.set(self.spent.get() + count + weight * (bytes / BYTES_AS_A_ROW));
@@ -149,7 +149,7 @@ impl Rows for Budgeted<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.remaining()?;
         let row = self.rows.get(key)?;
-        self.spend(row.iter())?;
+        self.spend(row.iter().map(Bytes::len))?;
         Ok(row)
     }
 
@@ -157,8 +157,24 @@ impl Rows for Budgeted<'_> {
         // Read at most one row more than the budget allows. A scan that this limit truncates therefore exceeds the
         // budget and fails, so a truncated result is never returned.
         let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
-        self.spend(rows.iter().map(|(_, row)| row))?;
+        self.spend(rows.iter().map(|(_, row)| row.len()))?;
         Ok(rows)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        self.remaining()?;
+        let (mut is_empty, mut bytes) = (true, 0);
+        let flow = self.rows.visit(from, to, order, portion, &mut |key, value| {
+            // The bytes that have not yet added up to a row are carried over.
+            bytes += value.len();
+            self.spend([bytes].into_iter())?;
+            (is_empty, bytes) = (false, bytes % BYTES_AS_A_ROW);
+            row(key, value)
+        })?;
+        if is_empty {
+            self.spend([].into_iter())?;
+        }
+        Ok(flow)
     }
 }
 
@@ -166,6 +182,7 @@ impl Rows for Budgeted<'_> {
 mod tests {
     use super::*;
     use futures::FutureExt;
+    use std::ops::ControlFlow;
     use std::sync::mpsc;
     use std::time::Duration;
 
@@ -211,6 +228,10 @@ mod tests {
         assert_eq!(scan(Table(BUDGET_ROWS + 1, 10)), None);
         assert_eq!(scan(Table(2, 1 << 20)), Some(2));
         assert_eq!(scan(Table(3, 1 << 20)), None);
+        let visit = |table: Table| {
+            run(&table, |rows| rows.visit(b"a", b"z", Order::Ascending, 4, &mut |_, _| Ok(ControlFlow::Continue(()))))
+        };
+        assert!(visit(Table(2, 1 << 20)).is_some() && visit(Table(3, 1 << 20)).is_none());
         let gets = |count| run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
         assert_eq!((gets(BUDGET_ROWS), gets(BUDGET_ROWS + 1)), (Some(BUDGET_ROWS), None));
     }

@@ -16,7 +16,7 @@ use crate::rows::engine_error;
 use bytes::Bytes;
 use cluster::entry::{Entry, Fence};
 use cluster::runtime::mark_in;
-use sdk::runtime::{Order, Rows, grace::SKIPPED_ROW};
+use sdk::runtime::{Flow, OnRow, Order, Rows, grace::SKIPPED_ROW};
 use sdk::{Error, Time};
 use std::time::Duration;
 use storage::replica;
@@ -147,6 +147,10 @@ impl<R: Rows> Rows for RowsWithGrace<'_, R> {
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
         self.rows.scan(from, to, order, limit)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        self.rows.visit(from, to, order, portion, row)
     }
 }
 

@@ -64,7 +64,7 @@ fn copy(store: &ReplicaStore) -> Result<(Snapshot, Index), storage::replica::Err
     store.view(|rows| {
         let (engine, mut ops) = (Memory::new(), Vec::new());
         rows.visit_all(&mut |key, value| {
-            ops.push(Op::Put { key, value });
+            ops.push(Op::Put { key: key.to_vec().into(), value: value.to_vec().into() });
             ControlFlow::Continue(())
         })?;
         engine.write(Batch { ops })?;

@@ -33,9 +33,9 @@ use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use wire::error::reasons::TOO_LARGE;
 use std::time::Duration;
 use wire::Outcome;
+use wire::error::reasons::TOO_LARGE;
 
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;

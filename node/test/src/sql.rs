@@ -2,7 +2,7 @@
 
 use futures::future::{BoxFuture, ready};
 use sdk::Result;
-use service_support_sql::{Answer, Batch, Comparisons, Engine, Query, Session, SqlEngine};
+use service_support_sql::{Answer, Batch, Comparisons, Engine, Needed, Query, Session, SqlEngine};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::{Handle, Runtime};
@@ -32,7 +32,7 @@ impl Session for BlockingSession {
         self.1.set_comparisons(comparisons);
     }
 
-    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>>> {
+    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<Needed>>> {
         complete(&self.0, self.1.prepare(query))
     }
 

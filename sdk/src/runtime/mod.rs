@@ -13,6 +13,7 @@ pub mod grace;
 pub mod history;
 pub mod keys;
 mod layered;
+mod lending;
 pub mod portable;
 pub mod seal;
 mod stamps;
@@ -32,6 +33,9 @@ pub use crate::compute::Work;
 pub use crate::cx::{Caller, Task};
 pub use crate::fetch::{Offline, Outbound};
 pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary, OnceEffects, waits_for_account};
+pub(crate) use lending::in_portions;
+pub use lending::{Flow, OnRow};
+
 pub use crate::listing::{GatherScope, Gathered, PageRequest, Part, merge, trim_to_page};
 pub use crate::node_context::NodeServices;
 pub use crate::send::{Envelope, Outgoing};
@@ -59,6 +63,12 @@ pub trait Rows {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>>;
     /// Returns up to `limit` rows with `from ≤ key < to`.
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>>;
+    /// Lends the rows with `from ≤ key < to` to `row`, until it returns a break or an error. Where rows must be copied,
+    /// up to `portion` are in memory at a time.
+    #[doc(hidden)]
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        in_portions(&|from, to, limit| self.scan(from, to, order, limit), from, to, order, portion, row)
+    }
     /// See [`Read::expect_rows`](crate::Read::expect_rows).
     #[doc(hidden)]
     fn expect_rows(&self, _count: usize) -> Result<()> {

@@ -44,16 +44,22 @@ impl Value {
 
     /// Parses a row of `table`. A header that is incomplete or has another format is a 500 error.
     pub fn decode(table: &str, mut bytes: Bytes) -> Result<Value> {
-        let Some((head, _)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
+        let (header, _) = Value::split(table, &bytes)?;
+        bytes.advance(HEADER_BYTES);
+        Ok(Value { payload: bytes, ..header })
+    }
+
+    /// Works like [`Value::decode`], but returns the payload separately, without copying it.
+    #[inline]
+    pub(crate) fn split<'a>(table: &str, bytes: &'a [u8]) -> Result<(Value, &'a [u8])> {
+        let Some((head, payload)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
             return Err(super::broken_row(table, "it is shorter than a row's header"));
         };
         if head[0] != FORMAT {
             return Err(super::broken_row(table, format!("it has format {}; this program reads {FORMAT}", head[0])));
         }
         let due_ns = i64::from_be_bytes(head[2..].try_into().expect("eight bytes"));
-        let version = head[1];
-        bytes.advance(HEADER_BYTES);
-        Ok(Value { version, due_ns, payload: bytes })
+        Ok((Value { version: head[1], due_ns, payload: Bytes::new() }, payload))
     }
 
     /// Returns whether the row has expired at `now_ns`.

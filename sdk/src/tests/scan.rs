@@ -5,6 +5,7 @@ use crate::sandbox::Memory;
 use crate::{Limit, Read, Result, Table};
 use rand::Rng;
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use wire::{Rfc3339, error::reasons};
 
 static MANY: Table<String, u32> = Table::new("many").expiring();
@@ -44,18 +45,18 @@ fn any_range_of_a_table_can_be_scanned_in_either_order() {
         let (low, high) = (any_key(random), any_key(random));
         let (bounds, order, limit) =
             (random.random_range(0..6), random.random(), pick(random, &[0, 1, 2, 5, usize::MAX]));
-        let mut scan = view.scan(&MANY);
-        scan = match bounds {
-            0 => scan,
-            1 => scan.from(&low),
-            2 => scan.after(&low),
-            3 => scan.before(&high),
-            4 => scan.from(&low).before(&high),
-            _ => scan.after(&low).before(&high),
+        let scan = || {
+            let scan = view.scan(&MANY);
+            let scan = match bounds {
+                0 => scan,
+                1 => scan.from(&low),
+                2 => scan.after(&low),
+                3 => scan.before(&high),
+                4 => scan.from(&low).before(&high),
+                _ => scan.after(&low).before(&high),
+            };
+            if order { scan.backwards() } else { scan }
         };
-        if order {
-            scan = scan.backwards();
-        }
         let lower = |key: &String| match bounds {
             1 | 4 => *key >= low,
             2 | 5 => *key > low,
@@ -68,8 +69,11 @@ fn any_range_of_a_table_can_be_scanned_in_either_order() {
         if order {
             want.reverse();
         }
+        let mut lent = vec![];
+        let flow = scan().each(&mut |row| row.value().map(|value| lent.push(value)).map(ControlFlow::Continue));
+        assert!(flow.unwrap().is_continue() && lent.iter().eq(want.iter().map(|(_, value)| value)), "seed {seed}");
         want.truncate(limit);
-        assert_eq!(scan.take(limit).unwrap(), want, "seed {seed}: bounds {bounds} of {low:?}..{high:?}");
+        assert_eq!(scan().take(limit).unwrap(), want, "seed {seed}: bounds {bounds} of {low:?}..{high:?}");
     }
 }
 

@@ -20,7 +20,7 @@ pub fn leftovers(store: &ReplicaStore) -> Result<Vec<String>, String> {
         rows.visit_all(&mut |key, value| {
             let is_temporary = match key.first() {
                 Some(&(DUE | SESSION | MESSAGE | SAGA | TIMER)) => true,
-                Some(&ROW) => Value::decode("any", value).is_ok_and(|value| value.due_ns != 0),
+                Some(&ROW) => Value::decode("any", value.to_vec().into()).is_ok_and(|value| value.due_ns != 0),
                 _ => false,
             };
             if is_temporary {

@@ -2,10 +2,13 @@
 
 mod columns;
 mod computed;
+mod equalities;
 mod failure;
 mod load;
+mod needs;
 mod percentiles;
 mod plan;
+mod program;
 mod statement;
 mod times;
 mod tokens;
@@ -55,7 +58,7 @@ fn serve() -> Result<()> {
     layouts.iter().try_for_each(|layout| layout.check_spelling(&sql))?;
     columns::check_natural_join(&sql, &layouts)?;
     let indexes = plan::indexes(&db, &sql, &layouts)?;
-    reply(Ok(layouts.iter().map(|layout| &layout.name).collect::<Vec<_>>()))?;
+    reply(Ok(needs::of(&db, &sql, &params, &layouts)?))?;
 
     load(&db, &layouts, &inbox)?;
     db.execute_batch(&format!("{indexes} ANALYZE; COMMIT; PRAGMA query_only = ON;"))?;

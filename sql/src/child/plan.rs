@@ -1,35 +1,23 @@
 //! Asks SQLite, while the tables are still empty, which columns a statement reads and which indexes it needs.
 //!
-//! The output of `EXPLAIN` can change between versions of SQLite. The version is bundled, and tests cover both uses.
+//! The output of `EXPLAIN QUERY PLAN` can change between versions of SQLite. The version is bundled, and tests cover it.
 
 use super::columns::{Layout, quoted};
 use super::failure::Result;
+use super::program::Program;
 use rusqlite::Connection;
 use std::collections::BTreeSet;
 
 /// Removes the tables that the statement does not read, and marks the columns that it does. It examines the compiled
 /// program, because SQLite does not tell an authorizer about the columns of `USING` and `NATURAL` joins.
 pub fn keep_used(db: &Connection, sql: &str, layouts: &mut Vec<Layout>) -> Result<()> {
-    let mut table_at = db.prepare("SELECT max(name) FROM sqlite_schema WHERE rootpage = ?1")?;
-    let mut program = db.prepare(&format!("EXPLAIN {sql}"))?;
-    let (mut instructions, mut cursors, mut reads) = (program.raw_query(), vec![], BTreeSet::new());
-    while let Some(instruction) = instructions.next()? {
-        let (opcode, cursor, operand): (String, i64, i64) =
-            (instruction.get("opcode")?, instruction.get("p1")?, instruction.get("p2")?);
-        if opcode == "OpenRead" {
-            let table: Option<String> = table_at.query_row([operand], |row| row.get(0))?;
-            cursors.extend(table.map(|table| (table, cursor)));
-        } else if opcode == "Column" {
-            reads.insert((cursor, operand));
+    let program = Program::of(db, sql)?;
+    layouts.retain(|layout| program.opens(&layout.name));
+    for layout in layouts {
+        for (column, number) in layout.columns.iter_mut().zip(0..) {
+            column.is_used = program.reads_column(&layout.name, number);
         }
     }
-    layouts.retain_mut(|layout| {
-        let own: Vec<i64> = cursors.iter().filter(|(table, _)| *table == layout.name).map(|open| open.1).collect();
-        for (column, number) in layout.columns.iter_mut().zip(0..) {
-            column.is_used = own.iter().any(|cursor| reads.contains(&(*cursor, number)));
-        }
-        !own.is_empty()
-    });
     Ok(())
 }
 

@@ -26,7 +26,7 @@ impl fmt::Display for StateHash {
 pub(super) fn of(rows: &Rows<'_>) -> Result<StateHash, Error> {
     let mut hasher = RowHasher::default();
     rows.visit_all(&mut |key, value| {
-        hasher.row(&key, &value);
+        hasher.row(key, value);
         ControlFlow::Continue(())
     })?;
     let state = rows.state();

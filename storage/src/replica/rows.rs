@@ -2,9 +2,9 @@
 
 use super::keys::{self, ROWS_PREFIX};
 use super::{Error, ReplicaState, layout};
-use crate::state::{self, Order, View};
-use bytes::{Buf, Bytes};
-use std::ops::{ControlFlow, Range};
+use crate::state::{self, OnRow, Order, View};
+use bytes::Bytes;
+use std::ops::Range;
 use wire::ids::ReplicaId;
 
 /// A [`View`] whose keys are the replica's own row keys, together with the replica's state in that view.
@@ -32,21 +32,13 @@ impl<'a> Rows<'a> {
     }
 
     /// Calls `row` for every row in key order, until it returns `Break`.
-    pub fn visit_all(&self, row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>) -> Result<(), state::Error> {
+    pub fn visit_all(&self, row: OnRow) -> Result<(), state::Error> {
         let all = keys::rows(self.replica, self.state.generation);
         self.visit_absolute(&all.start..&all.end, Order::Ascending, row)
     }
 
-    fn visit_absolute(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), state::Error> {
-        self.view.visit(range, order, &mut |mut key, value| {
-            key.advance(ROWS_PREFIX);
-            row(key, value)
-        })
+    fn visit_absolute(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), state::Error> {
+        self.view.visit(range, order, &mut |key, value| row(&key[ROWS_PREFIX..], value))
     }
 }
 
@@ -58,12 +50,7 @@ impl View for Rows<'_> {
         }
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), state::Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), state::Error> {
         let (from, to) = (keys::row(&self.prefix, range.start), keys::row(&self.prefix, range.end));
         self.visit_absolute(&from..&to, order, row)
     }

@@ -3,7 +3,7 @@
 //! The checksum also covers the key, so a valid value under the wrong key counts as damage. Engines store values with
 //! [`with_checksum`] and read them through [`Checked`]. No engine computes or verifies a checksum itself.
 
-use super::{Error, Order, View, joined};
+use super::{Error, OnRow, Order, View, joined};
 use bytes::Bytes;
 use std::ops::{ControlFlow, Range};
 
@@ -23,14 +23,11 @@ pub fn append_with_checksum(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
 }
 
 /// Verifies the checksum and returns the value that was stored under `key`.
-pub fn open(key: &[u8], mut stored: Bytes) -> Result<Bytes, Error> {
-    let damaged = || Error::Damaged { key: key.escape_ascii().to_string() };
-    let len = stored.len().checked_sub(LEN).ok_or_else(damaged)?;
-    if stored[len..] != sum(key, &stored[..len]).to_be_bytes() {
-        return Err(damaged());
+fn open<'a>(key: &[u8], stored: &'a [u8]) -> Result<&'a [u8], Error> {
+    match stored.split_last_chunk::<LEN>() {
+        Some((value, checksum)) if *checksum == sum(key, value).to_be_bytes() => Ok(value),
+        _ => Err(Error::Damaged { key: key.escape_ascii().to_string() }),
     }
-    stored.truncate(len);
-    Ok(stored)
 }
 
 fn sum(key: &[u8], value: &[u8]) -> u32 {
@@ -51,20 +48,17 @@ pub struct Checked<V>(pub V);
 
 impl<V: View> View for Checked<V> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.0.get(key)?.map(|stored| open(key, stored)).transpose()
+        let Some(mut stored) = self.0.get(key)? else { return Ok(None) };
+        stored.truncate(open(key, &stored)?.len());
+        Ok(Some(stored))
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), Error> {
         if range.is_empty() {
             return Ok(());
         }
         let mut damage = None;
-        self.0.visit(range, order, &mut |key, stored| match open(&key, stored) {
+        self.0.visit(range, order, &mut |key, stored| match open(key, stored) {
             Ok(value) => row(key, value),
             Err(error) => {
                 damage = Some(error);

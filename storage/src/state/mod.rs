@@ -22,7 +22,10 @@ pub use memory::{Fault, Memory};
 /// A callback that is called, on the reading thread, whenever a read finds damage.
 pub type OnDamage = Box<dyn Fn(&Error) + Send + Sync>;
 
-use bytes::Bytes;
+/// Gets the key and the value of a row, which are valid only during the call.
+pub type OnRow<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
+
+use bytes::{Bytes, BytesMut};
 use std::ops::{ControlFlow, Range};
 
 /// An ordered key-value engine.
@@ -87,27 +90,36 @@ pub trait View: Sync {
 
     /// Returns up to `limit` rows of `range` in `order`. An empty or inverted range has no rows.
     fn scan(&self, range: Range<&[u8]>, order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
-        let mut rows = Vec::new();
+        let (mut rows, mut chunk) = (Vec::new(), BytesMut::new());
         if limit > 0 {
             self.visit(range, order, &mut |key, value| {
                 if rows.is_empty() {
                     rows.reserve(limit.min(32));
                 }
-                rows.push((key, value));
+                rows.push((copied(key, &mut chunk), copied(value, &mut chunk)));
                 if rows.len() == limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             })?;
         }
         Ok(rows)
     }
 
-    /// Calls `row` for each row of `range` in `order` until it returns `Break`. Use it for scans that do not fit in
-    /// memory.
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error>;
+    /// Lends each row of `range` to `row`, in `order`, until it returns `Break`. `row` may read the view too.
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), Error>;
+}
+
+/// The small keys and values of a scan share allocations of this size. A reader that keeps one keeps the whole chunk.
+const CHUNK_BYTES: usize = 1024;
+
+/// Copies `bytes` into the rest of `chunk` or into a new chunk, unless they are large.
+fn copied(bytes: &[u8], chunk: &mut BytesMut) -> Bytes {
+    if bytes.len() > CHUNK_BYTES / 4 {
+        return Bytes::copy_from_slice(bytes);
+    }
+    if chunk.capacity() < bytes.len() {
+        *chunk = BytesMut::with_capacity(CHUNK_BYTES);
+    }
+    chunk.extend_from_slice(bytes);
+    chunk.split().freeze()
 }
 
 /// Concatenates `parts` at the start of `buffer`, if they fit.

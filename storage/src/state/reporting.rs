@@ -1,8 +1,8 @@
 //! A view that reports damage to the engine's callback as well as to the reader, so that the node can react to it.
 
-use super::{Error, OnDamage, Order, View};
+use super::{Error, OnDamage, OnRow, Order, View};
 use bytes::Bytes;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::sync::OnceLock;
 
 /// Wraps a view and reports each damage error to the callback.
@@ -27,12 +27,7 @@ impl<V: View> View for ReportingView<'_, V> {
         self.report(self.view.get(key))
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), Error> {
         self.report(self.view.visit(range, order, row))
     }
 }

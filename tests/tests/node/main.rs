@@ -55,6 +55,7 @@ mod session;
 mod shutdown;
 mod space;
 mod sql;
+mod sql_needs;
 mod sql_values;
 mod uploads;
 mod workers;

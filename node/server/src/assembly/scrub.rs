@@ -143,12 +143,12 @@ pub(super) struct Slice {
 pub(super) fn visit_slice(view: &dyn View, from: &[u8], row: &mut dyn FnMut(&[u8], &[u8])) -> Result<Slice, Error> {
     let mut slice = Slice { bytes: 0, next: None };
     view.visit(from..END, Order::Ascending, &mut |key, value| {
-        row(&key, &value);
+        row(key, value);
         slice.bytes += key.len() + value.len() + ROW_COST_BYTES;
         if slice.bytes < SLICE_BYTES {
             return ControlFlow::Continue(());
         }
-        slice.next = Some([&key[..], &[0]].concat());
+        slice.next = Some([key, &[0]].concat());
         ControlFlow::Break(())
     })?;
     Ok(slice)

@@ -25,10 +25,10 @@ pub async fn rows(data: &Path, mut visit: impl FnMut(&[u8], Bytes) -> Result<(),
             read = view.visit(&from[..]..&end[..], Order::Ascending, &mut |key, value| {
                 count += 1;
                 if count > SLICE_ROWS {
-                    next = Some(key);
+                    next = Some(Bytes::copy_from_slice(key));
                     return ControlFlow::Break(());
                 }
-                visited = visit(&key[keys::ROWS_PREFIX..], value);
+                visited = visit(&key[keys::ROWS_PREFIX..], Bytes::copy_from_slice(value));
                 if visited.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             });
         });

@@ -10,7 +10,7 @@ use node_server::ingress::{Catalogue, Identity, IngressState, http, rpc};
 use node_server::shutdown::Stop;
 use node_server::telemetry::{self, Observer};
 use std::net::SocketAddr;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -64,12 +64,7 @@ impl View for Counting<&dyn View> {
         self.0.get(key)
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: storage::state::OnRow) -> Result<(), Error> {
         READS.fetch_add(1, Relaxed);
         self.0.visit(range, order, row)
     }

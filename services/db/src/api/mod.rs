@@ -171,7 +171,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
 
     [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
-    internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
+    internal body(8 << 20) Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
 
     [Grantable] reads body(6 << 20) Handler ReadWorkbook(ReadWorkbookRequest) -> ReadWorkbookResponse;
 }

@@ -1,7 +1,11 @@
 //! Tests of full-text search.
 
 use super::*;
+use proptest::prelude::*;
+use proptest::{collection::vec, sample::select};
 use sdk::Read;
+use service_db::internals::record::document::Document;
+use service_db::internals::record::text::{Text, Wanted};
 
 fn configure(sandbox: &Sandbox, fields: Value) {
     sandbox.ask::<ConfigureSearchRequest>(json!({"fields": fields})).unwrap();
@@ -99,4 +103,38 @@ fn an_index_is_replaced_emptied_and_removed_without_leaving_rows() {
     s.call(TruncateRequest::default()).unwrap();
     assert!(s.view(&table, |view| view.scan(&postings::INDEXED).first().unwrap().is_none()));
     assert_eq!(found(&s, "one"), "");
+}
+
+#[test]
+fn the_postings_rank_records_exactly_as_their_text_does() {
+    let long = ["w".repeat(28), "w".repeat(29), "w".repeat(32), "w".repeat(33), "w".repeat(29) + "𐐨"];
+    let words: Vec<String> =
+        ["a", "a", "a", "B", "b", "bc", "e.g", "東京", "京"].map(String::from).into_iter().chain(long).collect();
+    let text = |most: usize| vec(select(words.clone()), 1..most).prop_map(|words| words.join(" "));
+    let write = (0..12_usize, text(9), vec(text(4), 0..3), 0..3_usize, any::<bool>());
+    let search = (text(3), prop::bool::weighted(0.2), select(&["", "k == 1", "k > 0"][..]));
+    proptest!(ProptestConfig::with_cases(24), |(writes in vec(write, 8..24), searches in vec(search, 12))| {
+        let (s, fields) = (holding(0, json!([])), ["title".to_string(), "tags".to_string()]);
+        configure(&s, json!(fields));
+        s.ask::<CreateIndexRequest>(json!({"field": "k"})).unwrap();
+        finish_indexing(&s);
+        for (id, title, tags, k, is_indexed) in writes {
+            upsert(&s, json!({"id": id.to_string(), "title": title, "tags": tags, "k": k}));
+            s.advance(if is_indexed { postings::INDEX_DELAY } else { std::time::Duration::ZERO });
+        }
+        let stored = read(&s, json!({}));
+        let document = |record: &Value| Document { id: record["id"].clone(), data: record.as_object().unwrap().clone() };
+        for (text, is_prefix, filter) in searches {
+            let text = if is_prefix { text + "*" } else { text };
+            let (wanted, condition) = (Wanted::parse(&text), query::parse(filter, &Default::default()).unwrap());
+            let matching = stored.as_array().unwrap().iter().map(document).filter(|it| query::matches(&condition, it));
+            let mut expected: Vec<_> =
+                matching.filter_map(|it| Some((wanted.score(&Text::of(it.object(), &fields))?, it.id))).collect();
+            expected.sort_by(|a, b| a.0.total_cmp(&b.0));
+            let page = s.ask::<SearchRequest>(json!({"text": text, "query": filter, "limit": 4})).unwrap();
+            let ids: Vec<_> = page.records.iter().map(|record| &record.0["id"]).collect();
+            let best: Vec<_> = expected.iter().rev().take(4).map(|(_, id)| id).collect();
+            prop_assert_eq!((ids, page.total as usize), (best, expected.len()), "{} with {}", text, filter);
+        }
+    });
 }

@@ -24,7 +24,6 @@ fn reads_max() -> u32 {
 /// The most rows of [`COUNTS`] in one index. A command may write 4 MiB, which must be enough to re-index a record and
 /// update all of these rows.
 const COUNTS_MAX: usize = 1000;
-const POSTINGS_AT_ONCE: usize = 256;
 
 /// Updates the counts after a record has gained (1) or lost (-1) these terms.
 pub fn adjust(tx: &mut Tx, terms: &[SortKey], change: i32) -> Result<()> {
@@ -64,11 +63,10 @@ pub fn start(tx: &mut Tx, words: BTreeSet<SortKey>) -> Result<()> {
             break;
         }
         let mut count = 0;
-        let walked =
-            Span::under(term.clone()).walk(tx, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |_, _| {
-                count += 1;
-                Ok(ControlFlow::Continue(()))
-            });
+        let walked = Span::under(term.clone()).scan(tx, &POSTINGS, Direction::Ascending).each(&mut |_| {
+            count += 1;
+            Ok(ControlFlow::Continue(()))
+        });
         walked.map(drop)?;
         reads += count + counts as u32;
         if count >= FREQUENT.get() {

@@ -23,7 +23,6 @@ const SEEK_READS: usize = 5;
 const POSITIONS_A_READ: usize = 16;
 const RECORD_BYTES_A_READ: usize = 64;
 const EXPANSION_MAX: usize = 1000;
-const POSTINGS_AT_ONCE: usize = 256;
 /// The two parameters of BM25, with Lucene's default values.
 const K1: f64 = 1.2;
 const B: f64 = 0.75;
@@ -321,9 +320,10 @@ impl<'a> Matcher<'a> {
     /// Calls `visit` with the term, the record id and the posting of each row in `span` whose record is visible.
     fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
         self.spend(SEEK_READS)?;
-        let walked = span.walk(self.view, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |key, posting| {
+        let walked = span.scan(self.view, &POSTINGS, Direction::Ascending).each(&mut |row| {
+            let posting = row.value()?;
             self.spend(1 + posting.positions.len() / POSITIONS_A_READ)?;
-            let (term, id) = key.0.split_at(posting.term_bytes);
+            let (term, id) = row.key.split_at(posting.term_bytes);
             let id = String::from_utf8_lossy(id);
             if self.visible.as_ref().is_none_or(|visible| visible.contains_key(&*id)) {
                 visit(term, &id, posting);

@@ -8,12 +8,11 @@
 use crate::syntax::Side;
 use crate::{BAD_CURSOR, BAD_ORDER};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
-use sdk::{Read, Result, Stored, Table, TableKey};
+use sdk::{Read, Result, Scan, Stored, Table, TableKey};
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value};
 use sha2::{Digest, Sha256};
 use std::cmp::Ordering;
-use std::ops::ControlFlow;
 use wire::exact;
 
 /// Only this many leading bytes of a string decide its order. A digest distinguishes longer strings.
@@ -87,13 +86,19 @@ impl SortKey {
         // Adding zero turns -0 into 0.
         let near = number.as_f64().unwrap_or_default() + 0.0;
         let off = number.as_i128().map_or(0, |whole| whole - near as i128);
-        SortKey::rounding_to(near).then(&SortKey(((off + 0x8000) as u16).to_be_bytes().to_vec()))
+        let mut key = SortKey::rounding_to(near);
+        key.0.extend(((off + 0x8000) as u16).to_be_bytes());
+        key
     }
 
     /// The common prefix of the keys of all numbers whose nearest double is `near`.
     fn rounding_to(near: f64) -> SortKey {
         let bits = if near < 0.0 { !near.to_bits() } else { near.to_bits() | 1 << 63 };
-        SortKey([&[NUMBER][..], &bits.to_be_bytes()].concat())
+        // The capacity includes the offset that usually follows.
+        let mut key = Vec::with_capacity(11);
+        key.push(NUMBER);
+        key.extend(bits.to_be_bytes());
+        SortKey(key)
     }
 
     /// Encodes an integer beyond 64 bits as the nearest double, a marker for whether the integer is below or above it,
@@ -292,26 +297,14 @@ impl Span {
         }
     }
 
-    /// Calls `visit` for each row until `visit` returns a break. At most `portion` rows are in memory at a time.
-    pub fn walk<V: Stored>(
-        mut self,
-        rows: &impl Read,
-        table: &Table<SortKey, V>,
+    /// Returns a scan of the span's rows.
+    pub fn scan<'a, V: Stored>(
+        &self,
+        rows: &'a impl Read,
+        table: &'a Table<SortKey, V>,
         direction: Direction,
-        portion: usize,
-        visit: &mut dyn FnMut(SortKey, V) -> Result<ControlFlow<()>>,
-    ) -> Result<ControlFlow<()>> {
-        loop {
-            let scan = rows.scan(table).from(&self.from).before(&self.to);
-            let found = if direction == Direction::Descending { scan.backwards() } else { scan }.take(portion)?;
-            let last = found.get(portion - 1).map(|(key, _)| key.clone());
-            for (key, value) in found {
-                if visit(key, value)?.is_break() {
-                    return Ok(ControlFlow::Break(()));
-                }
-            }
-            let Some(last) = last else { return Ok(ControlFlow::Continue(())) };
-            self.pass(&last, direction);
-        }
+    ) -> Scan<'a, SortKey, V> {
+        let scan = rows.scan(table).from(&self.from).before(&self.to);
+        if direction == Direction::Descending { scan.backwards() } else { scan }
     }
 }

@@ -51,8 +51,8 @@ pub trait Session: Send {
     /// Gives the query less memory. This call is optional.
     #[doc(hidden)]
     fn lower_memory_limit(&mut self, _bytes: u64) {}
-    /// Checks the query, and returns the names of the tables that it reads.
-    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>>;
+    /// Checks the query, and returns the tables that it reads.
+    fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<Needed>, Error>>;
     /// Adds to the copy of one of those tables.
     fn load(&mut self, batch: Batch) -> BoxFuture<'_, Result<(), Error>>;
     /// Runs the query on the copies.
@@ -106,6 +106,24 @@ pub enum ColumnKind {
     NoCase,
     /// A text in which trailing spaces do not count.
     RightTrimmed,
+}
+
+/// The records of one table on which a query's result depends. The copy may have others too.
+#[derive(Serialize, Deserialize)]
+pub struct Needed {
+    pub table: String,
+    /// Each needed record meets all of these, provided that its values have their declared types.
+    pub conditions: Vec<Condition>,
+}
+
+/// A condition that holds if one of its equalities does.
+pub type Condition = Vec<Equality>;
+
+/// A top-level field, or the id, has one of these values.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct Equality {
+    pub field: String,
+    pub values: Vec<Json>,
 }
 
 /// Some records of one table. Both lists are made with [`pack`].

@@ -21,8 +21,8 @@ fn write(
     }
     let (mut hasher, mut body, mut flow) = (RowHasher::default(), BytesMut::new(), ControlFlow::Continue(()));
     rows.visit_all(&mut |key, value| {
-        hasher.row(&key, &value);
-        for part in [&key, &value] {
+        hasher.row(key, value);
+        for part in [key, value] {
             body.put_u32(u32::try_from(part.len()).expect("a row is smaller than 4 GiB"));
             body.put_slice(part);
         }

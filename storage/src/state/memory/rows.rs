@@ -1,9 +1,9 @@
 //! One version of the memory engine's content: its stored rows in key order. Cloning it is O(1).
 
-use crate::state::{Error, Order, View};
+use crate::state::{Error, OnRow, Order, View};
 use bytes::Bytes;
 use imbl::OrdMap;
-use std::ops::{Bound, ControlFlow, Range};
+use std::ops::{Bound, Range};
 
 #[derive(Clone, Debug, Default)]
 pub struct Rows {
@@ -68,12 +68,7 @@ impl View for Rows {
         Ok(Rows::get(self, key))
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), Error> {
         if range.is_empty() {
             return Ok(());
         }
@@ -82,7 +77,7 @@ impl View for Rows {
             Order::Ascending => rows.next(),
             Order::Descending => rows.next_back(),
         } {
-            if row(key.clone(), stored.clone()).is_break() {
+            if row(key, stored).is_break() {
                 break;
             }
         }

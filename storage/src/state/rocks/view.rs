@@ -4,27 +4,12 @@ use super::Rocks;
 use super::error::classified;
 use super::pending::{Pending, take_next};
 use super::row::Hashed;
-use crate::state::{Error, Order, View};
-use bytes::{Bytes, BytesMut};
+use crate::state::{Error, OnRow, Order, View};
+use bytes::Bytes;
 use rocksdb::{ReadOptions, Snapshot};
 use std::cmp::Ordering;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::sync::{Arc, PoisonError};
-
-/// The small keys and values of a scan share allocations of this size. A reader that keeps one keeps the whole chunk.
-const CHUNK_BYTES: usize = 1024;
-
-/// Copies `bytes` into the rest of `chunk` or into a new chunk, unless they are large.
-fn copied(bytes: &[u8], chunk: &mut BytesMut) -> Bytes {
-    if bytes.len() > CHUNK_BYTES / 4 {
-        return Bytes::copy_from_slice(bytes);
-    }
-    if chunk.capacity() < bytes.len() {
-        *chunk = BytesMut::with_capacity(CHUNK_BYTES);
-    }
-    chunk.extend_from_slice(bytes);
-    chunk.split().freeze()
-}
 
 pub struct RocksView<'a> {
     pending: Arc<Pending>,
@@ -58,12 +43,7 @@ impl View for RocksView<'_> {
         })
     }
 
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
+    fn visit(&self, range: Range<&[u8]>, order: Order, row: OnRow) -> Result<(), Error> {
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(range.start);
         options.set_iterate_upper_bound(range.end);
@@ -75,7 +55,6 @@ impl View for RocksView<'_> {
         }
         let mut runs = self.pending.within(range);
         let mut buffered = take_next(&mut runs, first);
-        let mut chunk = BytesMut::new();
         loop {
             let (key, stored) = match (underlying.item(), buffered) {
                 (Some((key, stored)), buffered) if buffered.is_none_or(|buffered| key.cmp(buffered.key()) == first) => {
@@ -89,7 +68,7 @@ impl View for RocksView<'_> {
                     None => return Ok(()),
                 },
             };
-            if stored.is_some_and(|stored| row(copied(key, &mut chunk), copied(stored, &mut chunk)).is_break()) {
+            if stored.is_some_and(|stored| row(key, stored).is_break()) {
                 return Ok(());
             }
             if buffered.is_some_and(|buffered| buffered.key() == key) {

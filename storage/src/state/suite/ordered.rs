@@ -48,8 +48,8 @@ pub fn a_visit_stops_at_break(fixture: &mut impl Fixture) {
     write(fixture, ["a", "b", "c"].map(|key| put(key, key)));
     let mut seen = Vec::new();
     fixture.engine().view(&mut |view| {
-        let mut row = |key, _| {
-            seen.push(key);
+        let mut row = |key: &[u8], _: &[u8]| {
+            seen.push(key.to_vec());
             if seen.len() == 2 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         view.visit(b"a"..b"z", Order::Ascending, &mut row).expect("visited");

@@ -3,6 +3,7 @@
 use super::*;
 
 const POSITIONS: Bound = Bound::items(0, 100);
+const PACKED: Bound = Bound::bytes(0, 4 << 20);
 
 api_types! {
     /// Reads the next records of some tables, and the changes since the previous call, from one snapshot.
@@ -22,7 +23,7 @@ api_types! {
         pub positions: Vec<CopyPosition>,
     }
 
-    /// How far a table has been copied. The first request sets only `table`.
+    /// How far a table has been copied. The first request sets only `table` and `conditions`.
     pub struct CopyPosition {
         /// The short name of the table.
         #[schemars(transform = KEY.on())]
@@ -39,6 +40,13 @@ api_types! {
         /// The changes up to this version have been copied.
         #[schemars(transform = VERSION.on())]
         pub followed: i64,
+        /// The encoded conditions that all needed records meet, or nothing.
+        #[schemars(transform = PACKED.on())]
+        pub conditions: Bytes,
+        /// If an index has listed the needed records, the `created` versions of those that are still to be scanned. Each
+        /// has eight bytes in big-endian order.
+        #[schemars(transform = PACKED.on())]
+        pub listed: Bytes,
     }
 
     /// One step of a copy.

@@ -6,6 +6,10 @@
 //! | index, `0`, place | the *pending* records, which have changed since their words were indexed |
 //! | index, `1`, word, `0`, place | the *postings*: the records that have a word |
 //!
+//! A posting's value is the word's [score](Text::word_scores) in the record, so that most searches read no record
+//! outside their page. It is stored with its bits inverted, which makes it negative. A posting without a score holds the
+//! record's `created` version, like other entries. Those of long words have none, nor have those from before format 8.
+//!
 //! A batch can change more words than one command may write, so a write only marks its records as pending, and a timer
 //! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
 
@@ -13,12 +17,12 @@ use super::{BUILD_PAUSE, ENTRIES, FieldIndex};
 use crate::api::{inner::*, *};
 use crate::service::record::document::Document;
 use crate::service::record::stored::{self, RECORDS, Record, place};
-use crate::service::record::text::{Term, Text};
+use crate::service::record::text::{Term, Text, Wanted};
 use crate::service::record::upgrades;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{SortKey, Span};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The words under which each record has postings, keyed by the record's `created` version. A table has at most one
@@ -31,9 +35,13 @@ const TIMER: &str = "words";
 /// The longest name of a search index. It equals the limit on a field name in the messages between the parts of a
 /// table.
 const NAME_BYTES_MAX: usize = 256;
-/// Postings store only a prefix of a long word. That is enough, because every record that is found is then tested
+/// Postings store only a prefix of a long word. That is enough, because a record that is found by it is then tested
 /// against the search.
 const WORD_BYTES_MAX: usize = 32;
+/// A shorter word cannot be the prefix that stands for a long one, which ends before a character of up to four bytes.
+const SCORED_BYTES_MAX: usize = WORD_BYTES_MAX - 4;
+/// A search keeps the pending records in memory if there are fewer than this.
+const PENDING_LISTED_MAX: Limit<usize> = Limit { normal: 256, in_tests: 3 };
 /// One command stops at this many records, changed postings or bytes of records.
 const BATCH_ROWS: Limit<usize> = Limit { normal: 500, in_tests: 5 };
 const BATCH_POSTINGS: usize = 4000;
@@ -75,6 +83,62 @@ fn of_word(index: &FieldIndex, word: &str) -> SortKey {
 pub fn spans(index: &FieldIndex, term: &Term) -> Vec<Span> {
     let postings = if term.is_prefix { starting(index, &term.token) } else { of_word(index, &term.token) };
     vec![Span::under(pending(index)), Span::under(postings)]
+}
+
+/// Returns the `created` version of the record that an entry in [`spans`] refers to, and its score if it has one.
+pub fn decode(key: &[u8], value: i64) -> (i64, Option<f64>) {
+    (i64::from_be_bytes(*key.last_chunk().expect("the key ends with a place")), score_of(value))
+}
+
+fn score_of(value: i64) -> Option<f64> {
+    (value < 0).then(|| f64::from_bits(!value as u64))
+}
+
+/// What the postings say about a record in a search.
+pub enum Verdict {
+    Score(f64),
+    NoMatch,
+    /// The record's own text must decide.
+    Unknown,
+}
+
+/// Scores records from a search index that is ready.
+pub struct Scorer<'a> {
+    index: &'a FieldIndex,
+    wanted: &'a Wanted,
+    /// The pending records in ascending order, unless there are many.
+    pending: Option<Vec<i64>>,
+}
+
+impl<'a> Scorer<'a> {
+    pub fn new(rows: &impl Read, index: &'a FieldIndex, wanted: &'a Wanted) -> Result<Scorer<'a>> {
+        let marks = rows.scan(&ENTRIES).only(&pending(index)).take(PENDING_LISTED_MAX.get())?;
+        let is_short = marks.len() < PENDING_LISTED_MAX.get();
+        Ok(Scorer { index, wanted, pending: is_short.then(|| marks.into_iter().map(|(_, created)| created).collect()) })
+    }
+
+    /// `known` is the score of one term, if its posting has been read already.
+    pub fn judge(&self, rows: &impl Read, created: i64, known: Option<(&Term, f64)>) -> Result<Verdict> {
+        let is_pending = match &self.pending {
+            Some(listed) => listed.binary_search(&created).is_ok(),
+            None => rows.get_at(&ENTRIES, &pending(self.index).then(&place(created)))?.is_some(),
+        };
+        if is_pending {
+            return Ok(Verdict::Unknown);
+        }
+        let mut sum = self.wanted.has_only_words().then_some(0.0);
+        for term in self.wanted.terms().filter(|term| !term.is_prefix) {
+            let score = match known.filter(|(read, _)| *read == term) {
+                Some((_, score)) => Some(score),
+                None => match rows.get_at(&ENTRIES, &of_word(self.index, &term.token).then(&place(created)))? {
+                    Some(value) => score_of(value),
+                    None => return Ok(Verdict::NoMatch),
+                },
+            };
+            sum = sum.zip(score).map(|(sum, score)| sum + score);
+        }
+        Ok(sum.map_or(Verdict::Unknown, Verdict::Score))
+    }
 }
 
 /// Returns the record that an entry in [`spans`] refers to. Returns `None` if the record was deleted, or if it is
@@ -130,11 +194,14 @@ pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
         if done == BATCH_ROWS.get() || postings >= BATCH_POSTINGS || bytes >= BATCH_BYTES {
             return index_after(tx, BUILD_PAUSE);
         }
-        let mut words = BTreeSet::new();
+        let mut words = BTreeMap::new();
         if let Some(record) = tx.get_at(&RECORDS, &place(*created))? {
             let record = record.upgraded(&upgrades)?;
             bytes += record.json.len();
-            words.extend(Text::of(&record.document()?, &fields).tokens().map(|token| shortened(token).to_string()));
+            for (word, score) in Text::of(record.document()?.object(), &fields).word_scores() {
+                let value = if word.len() <= SCORED_BYTES_MAX { !(score.to_bits() as i64) } else { *created };
+                words.insert(shortened(word).to_string(), value);
+            }
         }
         postings += replace_words(tx, index, *created, &words)?;
         tx.delete_at(&ENTRIES, mark)?;
@@ -142,15 +209,16 @@ pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
     Ok(())
 }
 
-/// Returns the number of postings that have changed.
-fn replace_words(tx: &mut Tx, index: &FieldIndex, created: i64, words: &BTreeSet<String>) -> Result<usize> {
+/// Gives a record the postings of `values`, by word. Returns how many it has written or deleted.
+fn replace_words(tx: &mut Tx, index: &FieldIndex, created: i64, values: &BTreeMap<String, i64>) -> Result<usize> {
     let old = tx.get_at(&INDEXED, &created)?.unwrap_or_default();
-    if old == *words {
-        return Ok(0);
-    }
+    let words: BTreeSet<String> = values.keys().cloned().collect();
     let posting = |word: &String| of_word(index, word).then(&place(created));
-    old.difference(words).try_for_each(|word| tx.delete_at(&ENTRIES, &posting(word)))?;
-    words.difference(&old).try_for_each(|word| tx.put_at(&ENTRIES, &posting(word), &created))?;
-    if words.is_empty() { tx.delete_at(&INDEXED, &created) } else { tx.put_at(&INDEXED, &created, words) }?;
-    Ok(old.symmetric_difference(words).count())
+    old.difference(&words).try_for_each(|word| tx.delete_at(&ENTRIES, &posting(word)))?;
+    // A word's score depends on the length of its string, so nearly every edit changes all of them.
+    values.iter().try_for_each(|(word, value)| tx.put_at(&ENTRIES, &posting(word), value))?;
+    if old != words {
+        if words.is_empty() { tx.delete_at(&INDEXED, &created) } else { tx.put_at(&INDEXED, &created, &words) }?;
+    }
+    Ok(old.union(&words).count())
 }

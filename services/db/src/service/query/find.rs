@@ -1,8 +1,8 @@
 //! Finds records within one command or query, for references, lookups and deletions.
 
 use super::budget::Budget;
-use super::relations::{Relations, visit};
-use super::{Query, narrow};
+use super::relations::{Relations, candidates, visit};
+use super::{ALWAYS, Query, narrow};
 use crate::service::record::document::Document;
 use crate::service::record::stored::Record;
 use crate::service::table::part::Part;
@@ -33,6 +33,23 @@ pub fn each(
 ) -> Result<()> {
     let query = narrowed(rows, part, query, budget)?;
     Relations::within(rows, budget, |relations| visit(relations, (rows, part), &query, expected, on_match))
+}
+
+/// Returns the `created` versions of all possible matches in ascending order, if an index lists at most `most`.
+pub fn positions(rows: &impl Read, part: &Part, query: &Query, most: usize) -> Result<Option<Vec<i64>>> {
+    if *query == ALWAYS {
+        return Ok(None);
+    }
+    let mut positions = vec![];
+    let mut is_complete = true;
+    candidates(rows, part, query, most, &mut |plan, found| {
+        is_complete = plan.is_narrow() && positions.len() < most;
+        positions.push(found.created);
+        Ok(if is_complete { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+    })?;
+    positions.sort_unstable();
+    positions.dedup();
+    Ok(is_complete.then_some(positions))
 }
 
 /// Runs the passes of [`narrow`] that may help.

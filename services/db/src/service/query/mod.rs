@@ -350,10 +350,13 @@ fn holds_in(query: &Query, object: Object, related: TestRelated) -> Option<bool>
         Expr::Any(parts) => any(parts.iter().map(|part| holds_in(part, object))),
         Expr::Not(inner) => holds_in(inner, object).map(|yes| !yes),
         Expr::Is(Comparison { field, test: Test::Related(test), .. }) => related(field, test, object),
-        Expr::Is(Comparison { field, is_strict: true, .. }) if object.passes_through_array(field) => None,
-        Expr::Is(Comparison { field, test, is_strict }) => match &object.values(field)[..] {
-            [] => passes(test, &Value::Null, *is_strict),
-            values => any(values.iter().map(|value| passes(test, value, *is_strict))),
+        Expr::Is(Comparison { field, test, is_strict }) => match object.only_value(field) {
+            Some(value) => passes(test, &value, *is_strict),
+            None if *is_strict => None,
+            None => match &object.values(field)[..] {
+                [] => passes(test, &Value::Null, false),
+                values => any(values.iter().map(|value| passes(test, value, false))),
+            },
         },
         Expr::AnyItem(path, inner) => {
             let in_array =

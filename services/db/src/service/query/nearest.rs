@@ -6,7 +6,7 @@
 //! that it lists are candidates.
 
 use super::budget::Budget;
-use super::relations::{self, Relations};
+use super::relations::Relations;
 use super::{ALWAYS, Query, find};
 use crate::api::*;
 use crate::service::query;
@@ -18,7 +18,6 @@ use crate::service::vector::{State, VECTORS, blocks, values};
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use std::collections::BinaryHeap;
-use std::ops::ControlFlow;
 
 /// The most vectors whose codes one search reads.
 pub const VECTORS_MAX: Limit<usize> = Limit { normal: 250_000, in_tests: 400 };
@@ -57,7 +56,8 @@ fn search(
 ) -> Result<Vec<(f64, i64)>> {
     let part = Part::load(rows)?;
     let query = find::narrowed(rows, &part, query, budget)?;
-    let mut candidates = BinaryHeap::from(candidates(rows, state, listed(rows, &part, &query)?, vector)?);
+    let mut candidates =
+        BinaryHeap::from(candidates(rows, state, find::positions(rows, &part, &query, LISTED_MAX.get())?, vector)?);
     let unit = values::unit(vector);
     let upgrades = upgrades::of(rows)?;
     Relations::within(rows, budget, |relations| {
@@ -83,23 +83,6 @@ fn search(
         }
         Ok(page)
     })
-}
-
-/// Returns the positions of all possible matches in ascending order, if an index lists few enough.
-fn listed(rows: &impl Read, part: &Part, query: &Query) -> Result<Option<Vec<i64>>> {
-    if *query == ALWAYS {
-        return Ok(None);
-    }
-    let mut positions = vec![];
-    let mut is_complete = true;
-    relations::candidates(rows, part, query, LISTED_MAX.get(), &mut |plan, found| {
-        is_complete = plan.is_narrow() && positions.len() < LISTED_MAX.get();
-        positions.push(found.created);
-        Ok(if is_complete { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
-    })?;
-    positions.sort_unstable();
-    positions.dedup();
-    Ok(is_complete.then_some(positions))
 }
 
 fn candidates(rows: &impl Read, state: &State, listed: Option<Vec<i64>>, vector: &[f32]) -> Result<Vec<(Bound, i64)>> {

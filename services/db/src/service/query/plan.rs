@@ -15,16 +15,19 @@ use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::place;
 use crate::service::record::text::{Term, Wanted};
-use crate::service::record::upgrades::Upgrade;
+use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::part::Part;
 use sdk::{Read, Result};
-use service_support_query::sort_key::{SortKey, Span};
+use service_support_query::sort_key::{Direction, SortKey, Span};
 use service_support_query::syntax::Expr;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
 /// To choose among several indexes, the planner counts at least this many entries of each.
 pub const PROBE_ROWS: usize = 256;
+/// The limits of the counts for a search. Each is tried only if all plans have reached the one before.
+const SEARCH_PROBE_ROWS: [usize; 3] = [PROBE_ROWS, 2048, 16_384];
 
 /// The bit position of the [`Extra`] in a plan's id. It is set in the plan for the records that cannot be found by
 /// their value in an index. The lower bits hold the id of the index's main plan.
@@ -76,7 +79,7 @@ pub struct Plan {
     /// false if an order is requested.
     pub is_exact: bool,
     /// The table's upgrades, which are loaded with the first record.
-    pub upgrades: OnceCell<Result<Vec<Upgrade>>>,
+    upgrades: OnceCell<Result<Vec<Upgrade>>>,
     /// The conditions that narrow the spans. The planner can drop this plan if another plan uses all of these
     /// conditions too.
     limited: BTreeSet<String>,
@@ -107,6 +110,10 @@ impl Plan {
     fn merged(id: i64, index: Option<String>, runs: Vec<Run>, reach: Reach) -> Plan {
         let (prefixes, spans) = runs.into_iter().map(|run| (run.prefix, run.span)).unzip();
         Plan::new(id, index, spans, Sequence::Merged(prefixes), reach)
+    }
+
+    pub fn upgrades(&self, rows: &impl Read) -> Result<&[Upgrade]> {
+        self.upgrades.get_or_init(|| upgrades::of(rows)).as_deref().map_err(Clone::clone)
     }
 
     pub fn is_ordered(&self) -> bool {
@@ -179,7 +186,13 @@ pub fn smallest(rows: &impl Read, plans: &[Plan], mut most: usize) -> Result<Opt
         rows.expect_rows(1)?;
         let mut count = 0;
         for span in &plan.spans {
-            count += rows.scan(&ENTRIES).from(&span.from).before(&span.to).take(most - count)?.len();
+            if count == most {
+                break;
+            }
+            let _ = span.scan(rows, &ENTRIES, Direction::Ascending).each(&mut |_| {
+                count += 1;
+                Ok(if count < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+            })?;
         }
         if count < most {
             (best, most) = (Some(at), count);
@@ -191,7 +204,15 @@ pub fn smallest(rows: &impl Read, plans: &[Plan], mut most: usize) -> Result<Opt
 /// Returns the plan that is likely to read the fewest rows if it is read to its end.
 pub fn cheapest(rows: &impl Read, mut plans: Vec<Plan>) -> Result<Plan> {
     let has_choice = plans.iter().filter(|plan| plan.is_narrow()).count() > 1;
-    let best = if has_choice { smallest(rows, &plans, PROBE_ROWS)? } else { None };
+    // A search always reads its plan to the end, so the choice is worth a longer count.
+    let probes = if plans.iter().any(|plan| plan.term.is_some()) { &SEARCH_PROBE_ROWS[..] } else { &[PROBE_ROWS] };
+    let mut best = None;
+    for most in probes.iter().filter(|_| has_choice) {
+        best = smallest(rows, &plans, *most)?;
+        if best.is_some() {
+            break;
+        }
+    }
     Ok(plans.swap_remove(best.unwrap_or(0)))
 }
 

@@ -5,6 +5,7 @@
 //! missing.
 
 use super::field::{self, split_first};
+use super::selection::Selection;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::is_scalar;
@@ -20,12 +21,18 @@ pub struct Document {
 pub struct Object<'a> {
     /// The id, if the object is a record.
     id: Option<&'a Value>,
-    data: &'a Map<String, Value>,
+    data: Fields<'a>,
+}
+
+#[derive(Clone, Copy)]
+enum Fields<'a> {
+    All(&'a Map<String, Value>),
+    Selected(&'a Selection),
 }
 
 impl Document {
     pub fn object(&self) -> Object<'_> {
-        Object { id: Some(&self.id), data: &self.data }
+        Object::of_record(&self.id, &self.data)
     }
 
     /// The key under which the record is sorted and indexed by `field`.
@@ -69,12 +76,17 @@ impl Document {
 
 impl<'a> Object<'a> {
     pub fn of_record(id: &'a Value, data: &'a Map<String, Value>) -> Object<'a> {
-        Object { id: Some(id), data }
+        Object { id: Some(id), data: Fields::All(data) }
+    }
+
+    /// Returns a record in which all fields other than the selected ones are missing.
+    pub fn of_selection(selection: &'a Selection) -> Object<'a> {
+        Object { id: Some(selection.id()), data: Fields::Selected(selection) }
     }
 
     /// Returns an item of an array as an object, or `None` if the item is not an object.
     pub fn of_item(item: &'a Value) -> Option<Object<'a>> {
-        item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data })
+        item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data: Fields::All(data) })
     }
 
     pub fn passes_through_array(self, field: &str) -> bool {
@@ -89,6 +101,16 @@ impl<'a> Object<'a> {
             return Some(Cow::Borrowed(value));
         }
         field::convert(field, value)
+    }
+
+    /// Returns the only one of [`Object::values`], or null if there is none. Returns `None` if the path passes through
+    /// an array, so that there may be several.
+    pub fn only_value(self, field: &str) -> Option<Cow<'a, Value>> {
+        let converted = match self.follow(field) {
+            Some((_, Some(_))) => return None,
+            found => found.and_then(|(value, _)| field::convert(field, value)),
+        };
+        Some(converted.unwrap_or(Cow::Owned(Value::Null)))
     }
 
     /// All values that `field` names.
@@ -108,7 +130,10 @@ impl<'a> Object<'a> {
             return Some((id, None));
         }
         let (name, mut rest) = split_first(path);
-        let mut value = self.data.get(&*name)?;
+        let mut value = match self.data {
+            Fields::All(all) => all.get(&*name),
+            Fields::Selected(selection) => selection.get(&name),
+        }?;
         while let Some(path) = rest.filter(|_| !value.is_array()) {
             let (name, next) = split_first(path);
             (value, rest) = (value.get(&*name)?, next);

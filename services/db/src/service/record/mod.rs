@@ -7,6 +7,7 @@ pub mod field;
 pub mod keys;
 pub mod mark;
 pub mod outline;
+pub mod selection;
 pub mod stored;
 pub mod text;
 pub mod upgrades;

@@ -3,6 +3,8 @@
 //! Only the outermost level is validated. Each function returns `None` for a text that it does not understand, and its
 //! caller then parses that text in full.
 
+use std::ops::ControlFlow;
+
 /// Deeper values are left to the parser, which has a limit of its own.
 const DEPTH_MAX: usize = 100;
 
@@ -10,11 +12,13 @@ const DEPTH_MAX: usize = 100;
 pub type Field<'a> = (&'a str, &'a str);
 
 pub fn fields(object: &str) -> Option<Vec<Field<'_>>> {
-    parts(object, *b"{}", |text| {
-        let name = text.name()?;
-        text.take(b':')?;
-        Some((name, text.value()?))
-    })
+    parts(object, *b"{}", Scanner::field)
+}
+
+/// Passes the fields of an object to `visit`, until it returns a break. The rest of the text is then not looked at.
+#[inline]
+pub fn visit_fields<'a>(object: &'a str, visit: impl FnMut(Field<'a>) -> ControlFlow<()>) -> Option<()> {
+    visit_parts(object, *b"{}", Scanner::field, visit)
 }
 
 pub fn items(array: &str) -> Option<Vec<&str>> {
@@ -65,16 +69,32 @@ fn string_end(bytes: &[u8], mut at: usize) -> Option<usize> {
     }
 }
 
-fn parts<'a, T>(text: &'a str, [open, close]: [u8; 2], part: impl Fn(&mut Scanner<'a>) -> Option<T>) -> Option<Vec<T>> {
-    let (mut scanner, mut parts) = (Scanner { text, at: 0 }, Vec::with_capacity(8));
+fn parts<'a, T>(text: &'a str, brackets: [u8; 2], part: impl Fn(&mut Scanner<'a>) -> Option<T>) -> Option<Vec<T>> {
+    let mut parts = Vec::with_capacity(8);
+    visit_parts(text, brackets, part, |part| {
+        parts.push(part);
+        ControlFlow::Continue(())
+    })?;
+    Some(parts)
+}
+
+fn visit_parts<'a, T>(
+    text: &'a str,
+    [open, close]: [u8; 2],
+    part: impl Fn(&mut Scanner<'a>) -> Option<T>,
+    mut visit: impl FnMut(T) -> ControlFlow<()>,
+) -> Option<()> {
+    let (mut scanner, mut is_first) = (Scanner { text, at: 0 }, true);
     scanner.take(open)?;
     while scanner.take(close).is_none() {
-        if !parts.is_empty() {
+        if !std::mem::take(&mut is_first) {
             scanner.take(b',')?;
         }
-        parts.push(part(&mut scanner)?);
+        if visit(part(&mut scanner)?).is_break() {
+            return Some(());
+        }
     }
-    scanner.peek().is_none().then_some(parts)
+    scanner.peek().is_none().then_some(())
 }
 
 struct Scanner<'a> {
@@ -95,6 +115,12 @@ impl<'a> Scanner<'a> {
 
     fn take(&mut self, byte: u8) -> Option<()> {
         (self.peek()? == byte).then(|| self.at += 1)
+    }
+
+    fn field(&mut self) -> Option<Field<'a>> {
+        let name = self.name()?;
+        self.take(b':')?;
+        Some((name, self.value()?))
     }
 
     fn name(&mut self) -> Option<&'a str> {

@@ -29,13 +29,48 @@ pub struct Record {
     pub json: String,
 }
 
-/// Decodes a record's text with enough spare capacity for [`Record::take_shown`] to append a generated id.
+/// A [`Record`] whose texts may be part of a row that a scan has lent.
+#[derive(Deserialize)]
+pub struct Borrowed<'a> {
+    #[serde(borrow)]
+    pub id: Cow<'a, str>,
+    pub created: i64,
+    pub version: i64,
+    #[serde(borrow)]
+    pub json: Cow<'a, str>,
+}
+
+impl From<Record> for Borrowed<'_> {
+    fn from(Record { id, created, version, json }: Record) -> Self {
+        Borrowed { id: id.into(), created, version, json: json.into() }
+    }
+}
+
+impl Borrowed<'_> {
+    pub fn into_record(self) -> Record {
+        let json = match self.json {
+            Cow::Borrowed(text) => copy_with_room_for_id(text),
+            Cow::Owned(text) => text,
+        };
+        Record { id: self.id.into_owned(), created: self.created, version: self.version, json }
+    }
+
+    pub fn document(&self) -> Result<Document> {
+        Ok(Document { id: (*self.id).into(), data: object(&self.json)? })
+    }
+}
+
+/// Copies a record's text with enough spare capacity for [`Record::take_shown`] to append a generated id.
+fn copy_with_room_for_id(text: &str) -> String {
+    String::with_capacity(text.len() + 48) + text
+}
+
 fn with_room_for_id<'de, D: serde::Deserializer<'de>>(deserializer: D) -> std::result::Result<String, D::Error> {
     #[derive(Deserialize)]
     #[serde(transparent)]
     struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
     let Text(text) = Text::deserialize(deserializer)?;
-    Ok(String::with_capacity(text.len() + 48) + &*text)
+    Ok(copy_with_room_for_id(&text))
 }
 
 impl Record {

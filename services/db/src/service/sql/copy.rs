@@ -4,14 +4,18 @@
 //! current state of each record that the change log has named since the previous step. Once a step has finished both
 //! for all tables, the copy equals the snapshot of that step. Nothing is held between steps, so any replica can answer
 //! the next one. A table starts over if it was emptied, replaced or upgraded, or if its change log is too short.
+//!
+//! If an index can [list](listing) the records that the query needs, the scan reads only those. A record that comes to
+//! meet the query's conditions later has changed, so the change log names it.
 
+use super::listing;
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::schema::catalog;
 use crate::service::database::schema::catalog::INCARNATION;
 use crate::service::database::schema::declared::Declared;
-use crate::service::record::stored::{self, RECORDS, Record, place};
-use crate::service::record::upgrades;
+use crate::service::record::stored::{self, Borrowed, RECORDS, Record, place};
+use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::head::{self, TableState};
 use crate::service::table::kind::Kind;
 use crate::service::table::part::{self, Part};
@@ -21,6 +25,7 @@ use service_support_common::test_limits::Limit;
 use service_support_sql::pack;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
 /// About how much one step scans.
 const SCAN_BYTES: Limit<usize> = Limit { normal: 512 << 10, in_tests: 512 };
@@ -46,7 +51,8 @@ pub fn step(view: &View, req: CopyRecordsRequest) -> Result<CopiedRecords> {
             let origin = format!("{}.{}.{upgraded}", view.history()?, rows.get_or_default(&INCARNATION)?);
             let last = TableState::load(&rows)?.head.version;
             if table.position.origin != origin || !follow(&rows, declared, last, &mut table, &mut change_room)? {
-                let start = table.position.origin(origin).scanned(0).until(last).followed(last);
+                let start =
+                    table.position.origin(origin).scanned(0).listed(Bytes::default()).until(last).followed(last);
                 table = CopiedTable::default().position(start).starts_over(true);
             }
             step.done &= table.position.followed == last;
@@ -81,7 +87,7 @@ fn follow(
             }
             if change.op != RULE_CHANGE && seen.insert(change.id.clone()) {
                 let record = part::record(rows, &change.id)?;
-                let json = record.as_ref().map(|record| text(declared, record)).transpose()?.unwrap_or_default();
+                let json = record.as_ref().map(|record| text(declared, &record.json)).transpose()?.unwrap_or_default();
                 let before = table.changes.0.len();
                 pack(&mut table.changes, &change.id, &json);
                 *room = room.saturating_sub(table.changes.0.len() - before);
@@ -93,29 +99,76 @@ fn follow(
 }
 
 fn scan(rows: &View, declared: Option<&Declared>, table: &mut CopiedTable, room: &mut usize) -> Result<()> {
-    let CopyPosition { scanned, until, .. } = &mut table.position;
-    let upgrades = upgrades::of(rows)?;
-    while *scanned < *until && table.records.0.len() < *room {
-        let rest = rows.scan(&RECORDS).after(&place(*scanned)).before(&place(until.saturating_add(1)));
-        let records = rest.within(*room - table.records.0.len()).take(usize::MAX)?;
-        *scanned = *until;
-        for (_, row) in records {
-            let record = row.upgraded(&upgrades)?;
-            pack(&mut table.records, &record.id, &text(declared, &record)?);
-            *scanned = record.created;
-            if table.records.0.len() >= *room {
-                break;
-            }
-        }
+    let CopiedTable { position, records, .. } = table;
+    if *room == 0 || position.scanned >= position.until {
+        return Ok(());
     }
-    *room = room.saturating_sub(table.records.0.len());
+    let mut packer = Packer { records, room: *room, declared, upgrades: upgrades::of(rows)? };
+    let listed = match position.scanned {
+        0 => listing::positions(rows, declared, &position.conditions)?,
+        _ if position.listed.0.is_empty() => None,
+        _ => Some(position.listed.0.as_chunks().0.iter().copied().map(i64::from_be_bytes).collect()),
+    };
+    match listed {
+        Some(listed) => scan_listed(rows, &listed, position, &mut packer)?,
+        None => scan_all(rows, position, &mut packer)?,
+    }
+    *room = room.saturating_sub(records.0.len());
     Ok(())
 }
 
+fn scan_all(rows: &View, position: &mut CopyPosition, packer: &mut Packer) -> Result<()> {
+    let rest = rows.scan(&RECORDS).after(&place(position.scanned)).before(&place(position.until.saturating_add(1)));
+    let flow = rest.each(&mut |row| {
+        let record: Borrowed = row.borrowed()?;
+        position.scanned = record.created;
+        packer.add(record)
+    })?;
+    if flow.is_continue() {
+        position.scanned = position.until;
+    }
+    Ok(())
+}
+
+fn scan_listed(rows: &View, listed: &[i64], position: &mut CopyPosition, packer: &mut Packer) -> Result<()> {
+    let mut rest = listed[..listed.partition_point(|created| *created <= position.until)].iter();
+    for created in rest.by_ref() {
+        position.scanned = *created;
+        // A record can be deleted after it was listed.
+        let record: Option<Record> = rows.get_at(&RECORDS, &place(*created))?;
+        if record.map(|record| packer.add(record.into())).transpose()?.is_some_and(|flow| flow.is_break()) {
+            break;
+        }
+    }
+    position.listed = Bytes(rest.flat_map(|created| created.to_be_bytes()).collect());
+    if position.listed.0.is_empty() {
+        position.scanned = position.until;
+    }
+    Ok(())
+}
+
+/// Packs scanned records until they fill the step's room.
+struct Packer<'a> {
+    records: &'a mut Bytes,
+    room: usize,
+    declared: Option<&'a Declared>,
+    upgrades: Vec<Upgrade>,
+}
+
+impl Packer<'_> {
+    fn add(&mut self, mut record: Borrowed) -> Result<ControlFlow<()>> {
+        if !self.upgrades.is_empty() {
+            record = record.into_record().upgraded(&self.upgrades)?.into();
+        }
+        pack(self.records, &record.id, &text(self.declared, &record.json)?);
+        Ok(if self.records.0.len() < self.room { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+    }
+}
+
 /// Returns the JSON of a record, with the old names of its renamed fields.
-fn text<'a>(declared: Option<&Declared>, record: &'a Record) -> Result<Cow<'a, str>> {
-    let Some(declared) = declared.filter(|it| !it.renamed.is_empty()) else { return Ok(record.json.as_str().into()) };
-    let mut data = stored::object(&record.json)?;
+fn text<'a>(declared: Option<&Declared>, json: &'a str) -> Result<Cow<'a, str>> {
+    let Some(declared) = declared.filter(|it| !it.renamed.is_empty()) else { return Ok(json.into()) };
+    let mut data = stored::object(json)?;
     declared.add_old_names(&mut data);
     Ok(wire::exact::print(serde_json::Value::Object(data).to_string()).into())
 }

@@ -1,7 +1,8 @@
-//! `Sql` describes the [tables](columns) to the node's SQL engine, and gives it a [copy] of those that the query reads.
+//! `Sql` describes the [tables](columns) to the node's SQL engine, and gives it a [copy] of the records that the query needs.
 
 mod columns;
 mod copy;
+mod listing;
 mod memory;
 
 use crate::api::inner::*;
@@ -10,7 +11,7 @@ use memory::{Extent, QueryMemory};
 use sdk::memory::no_memory;
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
-use service_support_sql::{self as engine, Answer, Batch, Query, Session, SqlEngine};
+use service_support_sql::{self as engine, Answer, Batch, Needed, Query, Session, SqlEngine};
 use std::time::Duration;
 
 /// The time limit where the runtime has no deadline for the call.
@@ -63,8 +64,8 @@ async fn sql(cx: Cx, request: SqlRequest) -> Result<SqlResponse> {
 }
 
 async fn run(cx: &Cx, mut session: Box<dyn Session>, database: &str, query: Query) -> Result<SqlResponse> {
-    let used = session.prepare(query).await?;
-    let positions: Vec<_> = used.into_iter().map(|table| CopyPosition::default().table(table)).collect();
+    let start = |needed: Needed| CopyPosition::default().conditions(listing::encode(&needed)).table(needed.table);
+    let positions: Vec<_> = session.prepare(query).await?.into_iter().map(start).collect();
     if database.is_empty() {
         for position in positions {
             load_standalone(cx, &mut *session, position).await?;

@@ -3,7 +3,7 @@
 use super::*;
 use futures::future::{BoxFuture, ready};
 use proptest::prelude::*;
-use service_support_sql::{Answer, Batch, Engine, Query, Session, SqlEngine, unpack};
+use service_support_sql::{Answer, Batch, Engine, Equality, Needed, Query, Session, SqlEngine, unpack};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,8 +37,19 @@ impl TableCopy {
 
 const TABLES: [&str; 2] = ["a", "b"];
 
+fn tables() -> Value {
+    json!({"a": {"indexes": [{"fields": ["k"]}]}, "b": {}})
+}
+
+/// Returns the start of a copy of the records whose `field` has this value.
+fn start(table: &str, field: &str, value: Value) -> inner::CopyPosition {
+    let conditions = vec![vec![Equality { field: field.into(), values: vec![sdk::Json(value)] }]];
+    let encoded = wire::Bytes(wire::codec::encode(&conditions).unwrap());
+    inner::CopyPosition::default().table(table.into()).conditions(encoded)
+}
+
 fn put(table: &str, id: usize, n: usize) -> Value {
-    let record = json!({"n": n, "padding": "x".repeat(60)});
+    let record = json!({"n": n, "k": (id + n) % 4, "padding": "x".repeat(60)});
     json!({"op": "upsert", "table": table, "id": id.to_string(), "record": record})
 }
 
@@ -49,7 +60,7 @@ fn disturb(sandbox: &Sandbox, (kind, table, id): (u8, usize, usize), n: usize) {
         0 => assert!(sandbox.ask::<TruncateRequest>(full_name).is_ok()),
         1 => {
             sandbox.ask::<DropTableRequest>(full_name).unwrap();
-            set_schema(sandbox, json!({"tables": {"a": {}, "b": {}}})).unwrap();
+            set_schema(sandbox, json!({"tables": tables()})).unwrap();
             write(sandbox, (id..id + 60).map(|id| put(table, id, n)));
         }
         // These are more changes than the log keeps.
@@ -64,10 +75,16 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn a_copy_equals_the_state_at_its_last_step(changes in prop::collection::vec((0..30u8, 0..2usize, 0..40usize), 16)) {
-        let sandbox = with_tables(json!({"a": {}, "b": {}}));
+    fn a_copy_equals_the_state_at_its_last_step(
+        changes in prop::collection::vec((0..30u8, 0..2usize, 0..40usize), 16),
+        is_listed: bool,
+    ) {
+        let sandbox = with_tables(tables());
         write(&sandbox, (0..30).flat_map(|id| TABLES.map(|table| put(table, id, 0))));
         let mut positions = TABLES.map(|table| inner::CopyPosition::default().table(table.into())).to_vec();
+        if is_listed {
+            positions[0] = start("a", "k", 1.into());
+        }
         let mut copies = TABLES.map(|_| TableCopy::default());
         for n in 1..1000 {
             let step = sandbox.call(inner::CopyRecordsRequest::default().part("app/".into()).positions(positions)).unwrap();
@@ -80,11 +97,41 @@ proptest! {
             disturb(&sandbox, changes.get(n - 1).copied().unwrap_or((u8::MAX, 0, n % 40)), n);
         }
         for (table, copy) in TABLES.into_iter().zip(copies) {
-            let stored = records(&sandbox, None, table).into_iter();
-            let stored = stored.map(|record| (record["id"].as_str().unwrap().to_string(), record["n"].clone()));
-            prop_assert_eq!(copy.numbers(), stored.collect::<BTreeMap<_, _>>());
+            let (mut stored, copy) = (records(&sandbox, None, table), copy.numbers());
+            let id = |record: &Value| record["id"].as_str().unwrap().to_string();
+            stored.retain(|record| !is_listed || table == "b" || record["k"] == 1 || copy.contains_key(&id(record)));
+            prop_assert_eq!(copy, stored.iter().map(|record| (id(record), record["n"].clone())).collect::<BTreeMap<_, _>>());
         }
     }
+}
+
+#[test]
+fn only_listed_records_are_copied_unless_some_may_have_the_wrong_type() {
+    let sandbox = with_tables(tables());
+    write(&sandbox, (0..30).map(|id| put("a", id, 0)));
+    let copied = |mut position: inner::CopyPosition| {
+        let mut copy = TableCopy::default();
+        loop {
+            let request = inner::CopyRecordsRequest::default().part("app/".into()).positions(vec![position]);
+            let mut step = sandbox.call(request).unwrap();
+            copy.add(&step.tables[0]);
+            position = step.tables.remove(0).position;
+            if step.done {
+                return copy.records.len();
+            }
+        }
+    };
+    let counts = || {
+        [("id", json!("7")), ("k", json!(1)), ("k", json!(9)), ("n", json!(1))]
+            .map(|(field, value)| copied(start("a", field, value)))
+    };
+    assert_eq!(counts(), [1, 8, 0, 30]);
+    let mut typed = tables();
+    typed["a"]["schema"] = json!({"properties": {"k": {"type": "string"}}, "additionalProperties": true});
+    set_schema(&sandbox, json!({"tables": typed})).unwrap();
+    assert_eq!(counts(), [30; 4]);
+    settle(&sandbox);
+    assert_eq!(counts(), [30; 4]);
 }
 
 /// An engine that knows the answer to the documented example. The tests of the binary send that example to SQLite.
@@ -103,7 +150,7 @@ impl Engine for ExampleEngine {
 }
 
 impl Session for ExampleEngine {
-    fn prepare(&mut self, _: Query) -> BoxFuture<'_, Result<Vec<String>>> {
+    fn prepare(&mut self, _: Query) -> BoxFuture<'_, Result<Vec<Needed>>> {
         Box::pin(ready(Ok(vec![])))
     }
 

@@ -73,6 +73,8 @@ fn pages_of_odd_records_are_those_that_parsing_every_record_gives() {
         "owner in ['1', 'a\"', true] and id != 'x'",
         "owner in ['1', '}]']",
         "exists(a.owner)",
+        "a > 0 or not owner >= 'b'",
+        "a == 25000000000000000001 or é contains 'ann' or any(a, owner == null)",
         "exists(`\"owner`)",
     ];
     proptest!(ProptestConfig::with_cases(48), |(records in vec(odd_object(), 6))| {

@@ -49,6 +49,11 @@ pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()>
     check_after(tx, BUILD_PAUSE)
 }
 
+/// Returns whether every record of the table in this section is known to fit its definition.
+pub fn all_fit(rows: &impl Read) -> Result<bool> {
+    Ok(rows.get(&PROGRESS)?.is_none_or(|progress| progress.unchecked == 0 && progress.misfit_count == 0))
+}
+
 /// Checks the table in this section again if records that did not fit may have been repaired.
 pub fn recount(tx: &mut Tx, table: &TableSchema) -> Result<()> {
     let Some(progress) = tx.get(&PROGRESS)?.filter(|it| it.unchecked == 0 && it.misfit_count > 0) else {

@@ -5,8 +5,10 @@ use crate::api::inner::Reader;
 use crate::service::database::reads;
 use crate::service::database::rules::permissions::Visibility;
 use crate::service::query::relations::{Relations, STEP_BUDGET};
-use crate::service::query::unparsed::Equalities;
+use crate::service::query::unparsed;
+use crate::service::record::document::Object;
 use crate::service::record::outline;
+use crate::service::record::selection::Selection;
 use crate::service::record::stored::OwnId;
 use crate::service::table::part;
 use crate::service::unparsed::bodies::{ObjectText, OneRecord, Page};
@@ -16,15 +18,16 @@ pub fn read(view: &View, table: &str, id: &str, reader: Option<&Reader>) -> Resu
     let (schema, table) = reads::open(view, table, reader)?;
     let rule = Visibility::new(&schema, reader).need_rule(view, &table)?;
     let Some(mut record) = part::record(&view.read_section(&table), id)? else { return Ok(Page::default()) };
-    let fields = outline::fields(&record.json);
-    let is_visible = match fields.as_ref().and_then(|fields| Equalities::of(&rule)?.matches(&record.id, fields)) {
-        Some(is_visible) => is_visible,
-        None => Relations::new(view, STEP_BUDGET).matches(&rule, &record.document()?)?,
+    let relations = Relations::new(view, STEP_BUDGET);
+    let mut selection = unparsed::names(&rule).and_then(Selection::of);
+    let is_visible = match selection.as_mut().and_then(|selection| selection.read(&record.id, &record.json)) {
+        Some(selected) => relations.matches_object(&rule, Object::of_selection(selected))?,
+        None => relations.matches(&rule, &record.document()?)?,
     };
     if !is_visible {
         return Ok(Page::default());
     }
-    let own_id = fields.map_or(OwnId::Unusual, |fields| record.own_id(&fields));
+    let own_id = outline::fields(&record.json).map_or(OwnId::Unusual, |fields| record.own_id(&fields));
     let mut json = record.take_shown(own_id, &[])?;
     schema.declared(&table).show(&record.id, &mut json, &[])?;
     Ok(Page::default().records(vec![wire::exact::print(json)]).versions(vec![record.version]))

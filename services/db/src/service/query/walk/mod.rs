@@ -6,27 +6,34 @@ use super::plan::{Plan, Sequence};
 use super::values::covers;
 use crate::service::index::{ENTRIES, postings};
 use crate::service::record::document::Document;
-use crate::service::record::stored::{RECORDS, Record, row_at};
-use crate::service::record::upgrades;
+use crate::service::record::stored::{Borrowed, RECORDS, Record, row_at};
 use sdk::{Read, Result};
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::ops::ControlFlow;
 
-const RECORDS_AT_ONCE: usize = 32;
 const ENTRIES_AT_ONCE: usize = 128;
 
 /// A row that a query plan has read: an index entry or a record.
-pub struct Found {
+pub struct Found<'a> {
     /// Where a later walk continues: the row's key or, if spans are merged, that key without its prefix.
     pub key: SortKey,
     pub created: i64,
+    /// The score of the plan's word, if the row is a posting that has one.
+    pub score: Option<f64>,
     /// The record, if the row is a record and not an index entry.
-    record: Option<Record>,
+    record: Option<Borrowed<'a>>,
 }
 
-impl Found {
+/// Gets each row of a walk, and says whether the walk goes on.
+pub type Visit<'a> = &'a mut dyn FnMut(Found) -> Result<ControlFlow<()>>;
+
+impl<'a> Found<'a> {
+    fn entry(key: SortKey, created: i64) -> Found<'a> {
+        Found { key, created, score: None, record: None }
+    }
+
     /// Returns the record's position in the requested order, if the plan is in that order.
     pub fn position(&self, plan: &Plan) -> Option<SortKey> {
         match &plan.sequence {
@@ -38,13 +45,19 @@ impl Found {
 
     /// Reads the record. Returns `None` if it was deleted but has not been removed from the search index yet.
     pub fn record(&mut self, rows: &impl Read, plan: &Plan) -> Result<Option<Record>> {
+        Ok(self.borrowed(rows, plan)?.map(Borrowed::into_record))
+    }
+
+    /// Works like [`Found::record`], but does not copy a record that the scan has lent.
+    pub fn borrowed(&mut self, rows: &impl Read, plan: &Plan) -> Result<Option<Borrowed<'a>>> {
+        let upgrades = plan.upgrades(rows)?;
         let row = match (self.record.take(), &plan.term) {
-            (Some(record), _) => Some(record),
+            (Some(lent), _) if upgrades.is_empty() => return Ok(Some(lent)),
+            (Some(lent), _) => Some(lent.into_record()),
             (None, Some((index, term))) => postings::record(rows, index, term, &self.key, self.created)?,
             (None, None) => Some(row_at(rows, self.created)?),
         };
-        let upgrades = plan.upgrades.get_or_init(|| upgrades::of(rows)).as_ref().map_err(Clone::clone)?;
-        row.map(|row| row.upgraded(upgrades)).transpose()
+        row.map(|row| row.upgraded(upgrades).map(Borrowed::from)).transpose()
     }
 
     /// Whether the plan also reads an index entry with a lower key for the same record. Only the lowest entry counts,
@@ -78,7 +91,7 @@ pub fn walk(
     direction: Direction,
     last: Option<&SortKey>,
     expected: usize,
-    visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
+    visit: Visit,
 ) -> Result<usize> {
     let mut spans = plan.spans.clone();
     if let Sequence::NullsLast(prefixes) = &plan.sequence {
@@ -99,16 +112,29 @@ pub fn walk(
         spans.iter_mut().for_each(|span| span.pass(last, direction));
     }
     if let Some(key) = plan.only_entry.as_ref().filter(|key| covers(&spans, key)) {
-        let found = rows.get_at(&ENTRIES, key)?.map(|created| Found { key: key.clone(), created, record: None });
+        let found = rows.get_at(&ENTRIES, key)?.map(|created| Found::entry(key.clone(), created));
         return found.map(visit).transpose().map(|_| 0);
     }
     if direction == Direction::Descending {
         spans.reverse();
     }
+    if plan.term.is_some() {
+        rows.expect_rows(1)?;
+    }
     for span in spans {
         let flow = match plan.index {
-            None => span.walk(rows, &RECORDS, direction, RECORDS_AT_ONCE, &mut |key, record| {
-                visit(Found { key, created: record.created, record: Some(record) })
+            None => span.scan(rows, &RECORDS, direction).each(&mut |row| {
+                let record: Borrowed = row.borrowed()?;
+                visit(Found {
+                    key: SortKey(row.key.into()),
+                    created: record.created,
+                    score: None,
+                    record: Some(record),
+                })
+            })?,
+            Some(_) if plan.term.is_some() => span.scan(rows, &ENTRIES, direction).each(&mut |row| {
+                let (created, score) = postings::decode(row.key, row.value()?);
+                visit(Found { key: SortKey(row.key.into()), created, score, record: None })
             })?,
             Some(_) => Cursor::new(span, direction, 0, expected).visit_all(rows, visit)?,
         };
@@ -119,12 +145,7 @@ pub fn walk(
     Ok(0)
 }
 
-fn merge(
-    rows: &impl Read,
-    mut cursors: Vec<Cursor>,
-    direction: Direction,
-    visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
-) -> Result<usize> {
+fn merge(rows: &impl Read, mut cursors: Vec<Cursor>, direction: Direction, visit: Visit) -> Result<usize> {
     if cursors.len() == 1 {
         return cursors.remove(0).visit_all(rows, visit).map(|_| 0);
     }
@@ -139,7 +160,7 @@ fn merge(
     while let Some(Reverse((key, created, at))) = heads.pop() {
         // The entries of one record have the same position, so they follow each other.
         let is_new = previous.replace(created) != Some(created);
-        if is_new && visit(Found { key: key.directed(direction), created, record: None })?.is_break() {
+        if is_new && visit(Found::entry(key.directed(direction), created))?.is_break() {
             break;
         }
         heads.extend(head(at)?);
@@ -165,14 +186,12 @@ impl Cursor {
         Cursor { rest: Some(span), direction, prefix_bytes, portion, expected, entries: VecDeque::new() }
     }
 
-    fn next(&mut self, rows: &impl Read) -> Result<Option<Found>> {
+    fn next(&mut self, rows: &impl Read) -> Result<Option<Found<'static>>> {
         if self.entries.is_empty()
             && let Some(mut span) = self.rest.take()
         {
-            let scan = rows.scan(&ENTRIES).from(&span.from).before(&span.to);
-            let scan = if self.direction == Direction::Descending { scan.backwards() } else { scan };
             rows.expect_rows(1)?;
-            self.entries = scan.take(self.portion)?.into();
+            self.entries = span.scan(rows, &ENTRIES, self.direction).take(self.portion)?.into();
             if let Some((last, _)) = self.entries.get(self.portion - 1) {
                 span.pass(last, self.direction);
                 self.rest = Some(span);
@@ -184,17 +203,18 @@ impl Cursor {
         }
         let Some((mut key, created)) = self.entries.pop_front() else { return Ok(None) };
         key.0.drain(..self.prefix_bytes);
-        Ok(Some(Found { key, created, record: None }))
+        Ok(Some(Found::entry(key, created)))
     }
 
-    fn visit_all(
-        mut self,
-        rows: &impl Read,
-        visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
-    ) -> Result<ControlFlow<()>> {
+    fn visit_all(mut self, rows: &impl Read, visit: Visit) -> Result<ControlFlow<()>> {
         while let Some(found) = self.next(rows)? {
             if visit(found)?.is_break() {
                 return Ok(ControlFlow::Break(()));
+            }
+            // The first batch has announced a long walk, so one iterator reads the rest.
+            if let Some(span) = self.rest.take_if(|_| self.entries.is_empty() && self.expected > ENTRIES_AT_ONCE) {
+                let entry = |key: &[u8], created| Found::entry(SortKey(key[self.prefix_bytes..].into()), created);
+                return span.scan(rows, &ENTRIES, self.direction).each(&mut |row| visit(entry(row.key, row.value()?)));
             }
         }
         Ok(ControlFlow::Continue(()))

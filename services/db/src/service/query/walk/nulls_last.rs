@@ -6,12 +6,11 @@
 //!
 //! Positions are compared here in the direction of the walk, so they always ascend.
 
-use super::{Cursor, Found};
+use super::{Cursor, Found, Visit};
 use crate::service::record::keys::KEYS_MAX;
 use sdk::{Read, Result};
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::btree_map::{BTreeMap, Entry};
-use std::ops::ControlFlow;
 
 /// The entries of a span whose keys begin with `prefix`. Their positions begin with `start` instead.
 struct Run {
@@ -42,7 +41,7 @@ pub fn walk<'a>(
     direction: Direction,
     last: Option<&SortKey>,
     expected: usize,
-    visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
+    visit: Visit,
 ) -> Result<usize> {
     let mut merge = Merge { direction, waiting: BTreeMap::new(), heads: BTreeMap::new() };
     let last = last.cloned().unwrap_or_default().directed(direction);
@@ -61,7 +60,7 @@ pub fn walk<'a>(
             }
         }
         let Some((position, Head { created, first, others })) = merge.heads.pop_first() else { return Ok(0) };
-        if visit(Found { key: position.directed(direction), created, record: None })?.is_break() {
+        if visit(Found::entry(position.directed(direction), created))?.is_break() {
             return Ok(merge.heads.len());
         }
         [first].into_iter().chain(others).try_for_each(|(run, cursor)| merge.advance(rows, run, cursor))?;
