@@ -2,6 +2,7 @@
 //! and whatever was removed must be gone.
 
 use super::clients::ROW;
+use super::events::Event;
 use super::faults::resize;
 use super::machine::Machine;
 use super::operator::DOWN_MS_MAX;
@@ -10,7 +11,7 @@ use cluster::group::Group;
 use cluster::meta::eviction::Voters;
 use cluster::meta::{DesiredState, Meta, controller, planning};
 use cluster::runtime::PROBATION_MAX;
-use cluster::topology::ReplicaStage;
+use cluster::topology::{Placement, ReplicaStage};
 use std::collections::BTreeSet;
 use storage::state::{Order, View};
 use wire::ids::{GroupId, NodeId, ReplicaId};
@@ -20,6 +21,12 @@ pub const HEALING_MS: u64 = 10_000;
 
 /// The virtual time within which a node whose clock is off must detect that and give up its leaderships.
 pub const SKEW_DETECTION_MS: u64 = 6_000;
+
+/// Returns whether all new replicas of some group wait for nodes that still hold its retired ones.
+fn needs_another_node(meta: &Meta) -> bool {
+    let waits = |new: &Placement| meta.topology.of(new.group).any(|other| other.node == new.node && other != new);
+    meta.topology.all().any(|group| meta.topology.active(group).all(waits))
+}
 
 impl World {
     /// Stops the faults, waits for the cluster to recover, and runs the final checks.
@@ -91,6 +98,12 @@ impl World {
             self.request_three_replicas()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
         }
+        if self.counts.moves > 0 && self.newest_meta().is_some_and(needs_another_node) {
+            // Unlike the controller, a scripted move retires a voter before its successor exists. If the successor's
+            // node then leaves, `commons moves` asks the operator for another one.
+            self.add_machine();
+            self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
+        }
         if self.has_slow_disk() {
             // A disk that was slow for long stays excluded until its probation has ended.
             self.run_until(self.now + PROBATION_MAX.as_micros() as u64, |world| world.unrest().is_none())?;
@@ -99,6 +112,13 @@ impl World {
             None => self.check_rows_match_model(),
             Some(why) => Err(format!("not converged {} ms after the last fault: {why}", 2 * HEALING_MS)),
         }
+    }
+
+    fn add_machine(&mut self) {
+        let machine = self.machines.len();
+        self.trace.line(self.now, format_args!("machine {machine} is added"));
+        self.machines.push(Machine::new(machine, self.plan.seed));
+        self.at(1, Event::Join(machine));
     }
 
     /// Undoes the faults that have lowered the replication factor. A raised factor stays.
