@@ -198,8 +198,8 @@ impl GuestHost<'_, '_> {
         if call.json.len() <= BODY_BYTES_MAX {
             return Ok(());
         }
-        let endpoint = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
-        let bytes_max = endpoint.map_or(BODY_BYTES_MAX, |endpoint| endpoint.body_bytes_max);
+        let Some(endpoint) = gateway(self.cx)?.endpoint(&call.service, &call.endpoint) else { return Ok(()) };
+        let bytes_max = endpoint.body_bytes_max;
         // The limit is for the binary form, which is shorter than JSON.
         if call.json.len() > 2 * bytes_max {
             return Err(TOO_LARGE.refuse(format!("this request may be at most {} MiB", bytes_max >> 20)));

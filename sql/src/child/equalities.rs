@@ -109,7 +109,7 @@ fn candidate_at<'t>(tokens: &'t [Token<'t>], params: &JsonObject) -> Option<(Can
         return None;
     }
     let (constants, length) = list_parameter(rest, params).or_else(|| list(rest, params))?;
-    let is_whole = rest.get(length)?.is(")") && (1..=CONSTANTS_MAX).contains(&constants.len());
+    let is_whole = rest.get(length)?.is(")") && constants.len() <= CONSTANTS_MAX;
     is_whole.then(|| (candidate(name, constants, true), &rest[..length]))
 }
 
@@ -123,6 +123,9 @@ fn constant(tokens: &[Token], params: &JsonObject) -> Option<(Constant, usize)> 
     let text = tokens.first()?.text;
     if let Some(name) = text.strip_prefix('$') {
         return Some((Constant::of_parameter(params.0.get(name)?)?, 1));
+    }
+    if text == "-" {
+        return Some((Constant::Integer(-tokens.get(1)?.text.parse::<i64>().ok()?), 2));
     }
     if !text.starts_with('\'') {
         return Some((Constant::Integer(text.parse().ok()?), 1));
@@ -156,5 +159,10 @@ fn list_parameter(tokens: &[Token], params: &JsonObject) -> Option<(Vec<Constant
         return None;
     }
     let items = params.0.get(parameter.text.strip_prefix('$')?)?.as_array().filter(|it| it.len() <= CONSTANTS_MAX)?;
-    Some((items.iter().map(Constant::of_parameter).collect::<Option<_>>()?, LIST_QUERY.len() + 2))
+    let constants = match &items[..] {
+        // SQLite would use no index for an empty list.
+        [] => vec![Constant::Integer(0)],
+        items => items.iter().map(Constant::of_parameter).collect::<Option<_>>()?,
+    };
+    Some((constants, LIST_QUERY.len() + 2))
 }

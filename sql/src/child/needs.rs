@@ -10,7 +10,7 @@ use super::failure::Result;
 use super::program::Program;
 use rusqlite::Connection;
 use serde_json::Value;
-use service_support_sql::{ColumnKind, Condition, Equality, FieldType, Needed};
+use service_support_sql::{ColumnKind, Condition, Converted, Equality, FieldType, Needed};
 use wire::{Json, JsonObject};
 
 /// A double holds every integer up to this one.
@@ -58,7 +58,8 @@ fn trials(candidate: &Candidate, number: usize, layouts: &[Layout]) -> Vec<Trial
             Content::Record => return None,
         };
         let values: Vec<_> = candidate.constants.iter().map(|it| equal_values(column, it)).collect::<Option<_>>()?;
-        let equality = Equality { field: field.into(), values: values.into_iter().flatten().map(Json).collect() };
+        let values = values.into_iter().flatten().map(Json).collect();
+        let equality = Equality { field: field.into(), values, converted: converted(column) };
         let (name, on, key) = (format!("{}:needs:{number}", layout.name), quoted(&layout.name), quoted(&column.name));
         let definition = format!("CREATE INDEX {} ON {on} ({key}) WHERE {key} {}", quoted(&name), candidate.test());
         Some(Trial { table, name, definition, equality })
@@ -66,24 +67,41 @@ fn trials(candidate: &Candidate, number: usize, layouts: &[Layout]) -> Vec<Trial
     layouts.iter().enumerate().filter_map(trial).collect()
 }
 
-/// Returns the JSON values that equal a constant once they are in the column, or `None` if they cannot be listed.
+/// Returns the JSON values that equal a constant once they are in the column, or `None` if they cannot be listed. A
+/// field can have a value of any type, because a schema may declare its type only for some records.
 fn equal_values(column: &Column, constant: &Constant) -> Option<Vec<Value>> {
-    let field_type = if let Content::Field(_, declared) = column.content { declared } else { FieldType::Text };
-    let integer = match constant {
-        Constant::Integer(integer) => Some(*integer),
-        Constant::Text(text) => text.parse().ok(),
+    let (text, integer) = match constant {
+        Constant::Integer(integer) => (integer.to_string(), Some(*integer)),
+        Constant::Text(text) => (text.clone(), text.parse().ok()),
     };
-    match (column.kind, field_type, constant) {
-        (Some(ColumnKind::IntegerId), ..) => Some(vec![integer?.to_string().into()]),
-        (Some(_), ..) => None,
-        // Lists and objects are JSON text.
-        (None, FieldType::Text | FieldType::Any, Constant::Text(text)) if text.starts_with(['[', '{']) => None,
-        (None, FieldType::Text | FieldType::Any, Constant::Text(text)) => Some(vec![text.as_str().into()]),
-        (None, FieldType::Text, Constant::Integer(integer)) => Some(vec![integer.to_string().into()]),
-        (None, ..) => match integer.filter(|integer| integer.unsigned_abs() < EXACT_INTEGER_MAX)? {
-            truth @ (0 | 1) => Some(vec![truth.into(), (truth == 1).into()]),
-            integer => Some(vec![integer.into()]),
-        },
+    let field_type = match (column.kind, &column.content) {
+        (Some(ColumnKind::IntegerId), _) => return Some(vec![integer?.to_string().into()]),
+        (None, Content::Id) => return Some(vec![text.into()]),
+        (None, Content::Field(_, field_type)) => *field_type,
+        _ => return None,
+    };
+    let mut values: Vec<Value> = vec![];
+    if matches!(field_type, FieldType::Text | FieldType::Any) {
+        // Lists and objects become JSON text. In a column of text, fractions become texts too, which SQLite rounds.
+        let is_fraction = integer.is_none() && text.parse::<f64>().is_ok();
+        if text.starts_with(['[', '{']) || (is_fraction && field_type == FieldType::Text) {
+            return None;
+        }
+        values.push(text.into());
+    } else if integer?.unsigned_abs() >= EXACT_INTEGER_MAX {
+        return None;
+    }
+    values.extend(integer.map(Value::from));
+    values.extend(integer.filter(|integer| matches!(integer, 0 | 1)).map(|truth| Value::from(truth == 1)));
+    Some(values)
+}
+
+fn converted(column: &Column) -> Converted {
+    match column.content {
+        _ if column.kind == Some(ColumnKind::IntegerId) => Converted::Misfits,
+        // Many texts spell the same number, such as `7`, `07` and `7.0`.
+        Content::Field(_, FieldType::Integer | FieldType::Number | FieldType::Boolean) => Converted::AnyText,
+        _ => Converted::Nothing,
     }
 }
 

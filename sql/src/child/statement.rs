@@ -1,6 +1,7 @@
 //! Checks and runs the caller's statement, and converts its parameters and its result.
 
 use super::failure::{Failure, Result, bad, not_a_query};
+use super::tokens;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::types::{Value as SqlValue, ValueRef};
 use rusqlite::{Connection, Statement};
@@ -46,7 +47,10 @@ fn prepare<'a>(db: &'a mut Connection, sql: &str, params: &JsonObject) -> Result
     if sql.contains('\0') {
         return Err(bad("sql: must not contain a zero byte"));
     }
-    db.authorizer(Some(authorize))?;
+    // SQLite also reads the rowids of a join in parentheses, for its own purposes.
+    let is_rowid = |name: &str| ["rowid", "_rowid_", "oid"].iter().any(|rowid| name.eq_ignore_ascii_case(rowid));
+    let names_rowid = tokens::of(sql).iter().any(|token| is_rowid(token.name()));
+    db.authorizer(Some(move |context: AuthContext<'_>| authorize(context, names_rowid)))?;
     let mut statement = db.prepare(sql)?;
     if !statement.readonly() || statement.column_count() == 0 || statement.is_explain() != 0 {
         return Err(not_a_query());
@@ -65,11 +69,11 @@ fn prepare<'a>(db: &'a mut Connection, sql: &str, params: &JsonObject) -> Result
     }
 }
 
-fn authorize(context: AuthContext<'_>) -> Authorization {
+fn authorize(context: AuthContext<'_>, names_rowid: bool) -> Authorization {
     match context.action {
         AuthAction::Function { function_name: "load_extension" | "fts3_tokenizer" } => Authorization::Deny,
         // The position of a row in the copy means nothing, but a query from SQLite would take it for the key.
-        AuthAction::Read { column_name: "ROWID", .. } => Authorization::Deny,
+        AuthAction::Read { column_name: "ROWID", .. } if names_rowid => Authorization::Deny,
         AuthAction::Select
         | AuthAction::Recursive
         | AuthAction::Read { .. }

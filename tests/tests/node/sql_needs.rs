@@ -7,9 +7,9 @@ use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 use tests::{Node, Setup, Verb};
 
-const COLUMNS: [&str; 7] = ["id", "name", "n", "x", "paid", "free", "parent"];
-const CONSTANTS: [&str; 16] = [
-    "1", "0", "2", "'1'", "'02'", "2.0", "1.5", "'it''s'", "'A'", "'a'", "'[1]'", "true", "$one", "$a", "$minus",
+const COLUMNS: [&str; 9] = ["id", "size", "label", "name", "n", "x", "paid", "free", "parent"];
+const CONSTANTS: [&str; 17] = [
+    "-1", "1", "0", "2", "'1'", "'02'", "2.0", "1.5", "'it''s'", "'A'", "'a'", "'[1]'", "true", "$one", "$a", "$minus",
     "NULL",
 ];
 
@@ -18,10 +18,13 @@ async fn start() -> Result<Node> {
     let table = |id: &str| {
         let properties = json!({
             "id": {"type": id}, "name": {"type": "string"}, "n": {"type": "integer"}, "x": {"type": "number"},
-            "paid": {"type": "boolean"}, "free": {}, "huge": {},
+            "paid": {"type": "boolean"}, "free": {}, "huge": {}, "never": {},
         });
-        let indexes = ["name", "n", "x", "paid", "free"].map(|field| json!({"fields": [field]}));
-        json!({"schema": {"properties": properties}, "indexes": indexes, "references": {"parent": "a"}})
+        let indexes = ["name", "n", "x", "paid", "free", "size", "label"].map(|field| json!({"fields": [field]}));
+        // These types hold for no record.
+        let unenforced = json!({"properties": {"size": {"type": "integer"}, "label": {"type": "string"}}});
+        let schema = json!({"properties": properties, "if": {"required": ["huge", "never"]}, "then": unenforced});
+        json!({"schema": schema, "indexes": indexes, "references": {"parent": "a"}})
     };
     let schema = json!({"database": "app", "tables": {"a": table("integer"), "b": table("string")}});
     node.caller().call("/v1/db/SetSchema", &schema).await?.done()?;
@@ -33,6 +36,8 @@ async fn start() -> Result<Node> {
         for id in ids {
             let record = json!({
                 "name": pick(json!(["a", "A", "1", "02", "it's", "[1]", "1.5"])),
+                "size": pick(json!([1, "1", "02", "2.0", true])),
+                "label": pick(json!([1, "1", true, false, 1.5, 2.0])),
                 "n": pick(json!([0, 1, 2, -1])),
                 "x": pick(json!([1, 2.0, 1.5, -0.0])),
                 "paid": pick(json!([true, false])),
@@ -48,7 +53,7 @@ async fn start() -> Result<Node> {
 }
 
 async fn ask(node: &Node, sql: &str) -> Result<Value> {
-    let mut params = json!({"one": 1, "a": "a", "minus": -1, "list": [1, "a", "2"]});
+    let mut params = json!({"one": 1, "a": "a", "minus": -1, "list": [1, "a", "2"], "empty": []});
     params.as_object_mut().unwrap().retain(|name, _| sql.contains(&format!("${name}")));
     let request = json!({"database": "app", "sql": sql, "params": params}).to_string();
     node.caller().send("POST", "/v1/db/Sql", &[("Commons-Timeout-Ms", "60000")], request.as_bytes()).await?.json()
@@ -75,7 +80,8 @@ fn query(random: &mut SmallRng) -> String {
     let (of_s, of_t) = (condition(random, "s"), condition(random, "t"));
     let columns = COLUMNS.join(", ");
     let join = ["JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"].choose(random).unwrap();
-    match random.random_range(0..8) {
+    match random.random_range(0..9) {
+        7 => format!("SELECT s.id, t.id FROM {s} s {join} ({t} t JOIN a u ON u.id = t.parent) ON {of_t} WHERE {of_s}"),
         0 => format!("SELECT s.id, t.id FROM {s} s {join} {t} t ON {of_t} WHERE {of_s}"),
         1 => format!("SELECT s.id, t.id FROM {s} s {join} {t} t ON {of_s} AND s.n = t.n WHERE {of_t}"),
         2 => format!("SELECT s.id, (SELECT count(*) FROM {t} t WHERE {of_t}) FROM {s} s WHERE {of_s}"),
@@ -95,7 +101,7 @@ fn query(random: &mut SmallRng) -> String {
 #[tokio::test]
 async fn generated_queries_give_the_answers_of_whole_tables() -> Result<()> {
     let node = start().await?;
-    for seed in 0..std::env::var("SQL_QUERIES").map_or(Ok(60), |count| count.parse())? {
+    for seed in 0..std::env::var("SQL_QUERIES").map_or(Ok(80), |count| count.parse())? {
         let sql = query(&mut SmallRng::seed_from_u64(seed));
         let everything = "(SELECT count(*) FROM a) + (SELECT count(*) FROM b) > 0";
         let own = ask(&node, &format!("SELECT * FROM ({sql}) ORDER BY 1, 2")).await?;
@@ -116,7 +122,8 @@ async fn other_records_are_not_copied() -> Result<()> {
         ("WHERE $a == b.id AND x = 1", false),
         ("WHERE id IN (1, $a) ORDER BY name LIMIT 1", false),
         ("WHERE id IN (SELECT value FROM json_each($list))", false),
-        ("WHERE name = 'nobody' OR n = 77", false),
+        ("WHERE id IN (SELECT value FROM json_each($empty))", false),
+        ("WHERE name = 'nobody' OR n = -77", false),
         ("JOIN (SELECT id AS other FROM a) ON other = parent WHERE parent = 6", false),
         ("WHERE id = 'a' AND n > (SELECT n FROM b WHERE id = 'A')", false),
     ] {

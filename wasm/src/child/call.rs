@@ -234,7 +234,13 @@ pub fn check_size(what: &str, limits: Limits, url: &str, headers: &[Header], bod
 /// Returns the JSON of a call of the catalogue, unless the call is over the size limits. `names` are its other texts.
 pub fn json_of_call(limits: Limits, names: &str, body: &[u8]) -> Result<String, Failure> {
     let json = String::from_utf8_lossy(body);
-    check_size("a request", for_calls(limits), names, &[], json.as_bytes())?;
+    check_size(
+        "the JSON of a call, in which bytes take a third more,",
+        for_calls(limits),
+        names,
+        &[],
+        json.as_bytes(),
+    )?;
     Ok(json.into_owned())
 }
 

@@ -112,7 +112,7 @@ pub enum ColumnKind {
 #[derive(Serialize, Deserialize)]
 pub struct Needed {
     pub table: String,
-    /// Each needed record meets all of these, provided that its values have their declared types.
+    /// Each needed record meets all of these.
     pub conditions: Vec<Condition>,
 }
 
@@ -124,6 +124,16 @@ pub type Condition = Vec<Equality>;
 pub struct Equality {
     pub field: String,
     pub values: Vec<Json>,
+    pub converted: Converted,
+}
+
+/// The other values that an [`Equality`] admits, because SQLite may convert them to one of its own.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub enum Converted {
+    Nothing,
+    AnyText,
+    /// The values that do not have the field's type. No write stores one, but a change of the type can leave some.
+    Misfits,
 }
 
 /// Some records of one table. Both lists are made with [`pack`].

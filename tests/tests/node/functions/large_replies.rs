@@ -86,7 +86,7 @@ async fn a_request_may_be_as_large_as_its_endpoint_allows() -> Result<()> {
     assert_eq!(run(json!({"task": "attach", "bytes": 8_000_000})).await?["response"], json!({"size": 1}));
     let set = |bytes: usize| run(json!({"task": "set", "bytes": bytes}));
     assert_eq!(set(3 << 20).await?["response"], json!({"size": "too_large"}));
-    assert_error(&set(13 << 20).await?, "limit_exceeded", "a request is longer");
+    assert_error(&set(13 << 20).await?, "limit_exceeded", "the JSON of a call");
     node.check_no_panic()
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 use futures::future::{BoxFuture, ready};
 use proptest::prelude::*;
-use service_support_sql::{Answer, Batch, Engine, Equality, Needed, Query, Session, SqlEngine, unpack};
+use service_support_sql::{Answer, Batch, Converted, Engine, Equality, Needed, Query, Session, SqlEngine, unpack};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,8 @@ fn tables() -> Value {
 
 /// Returns the start of a copy of the records whose `field` has this value.
 fn start(table: &str, field: &str, value: Value) -> inner::CopyPosition {
-    let conditions = vec![vec![Equality { field: field.into(), values: vec![sdk::Json(value)] }]];
+    let conditions =
+        vec![vec![Equality { field: field.into(), values: vec![sdk::Json(value)], converted: Converted::Misfits }]];
     let encoded = wire::Bytes(wire::codec::encode(&conditions).unwrap());
     inner::CopyPosition::default().table(table.into()).conditions(encoded)
 }
