@@ -59,7 +59,13 @@ impl Replica {
     }
 
     pub(super) fn propose_change(&mut self, ticket: Ticket, change: &Change) -> Result<(), Outcome> {
-        self.node.propose_conf_change(Vec::new(), to_raft(change)).map_err(|_| Outcome::NotRun)?;
+        let pending = self.node.raft.pending_conf_index;
+        if self.node.propose_conf_change(Vec::new(), to_raft(change)).is_err() {
+            // raft-rs marks a change as pending before it checks that the entry fits the limit on uncommitted bytes. A
+            // group that gets no further entry would then refuse every later change.
+            self.node.raft.pending_conf_index = pending;
+            return Err(Outcome::NotRun);
+        }
         self.remember_last(ticket);
         Ok(())
     }

@@ -61,6 +61,21 @@ fn every_replica_flushes_after_applying_a_change_of_voters() {
     }
 }
 
+/// Seed 20270201645 of the `cluster` simulation found this.
+#[test]
+fn a_change_that_finds_the_log_full_does_not_block_the_next_one() {
+    let settings = Settings { message_bytes_max: 400, uncommitted_bytes_max: 400, ..Settings::default() };
+    let mut harness = Harness::with(3, settings);
+    harness.elect(1);
+    harness.propose(1, "x".repeat(400).leak());
+    let first = harness.change(1, Change::AddLearner(ReplicaId(8)));
+    harness.run();
+    assert_eq!(harness.answer(first), Some(&Outcome::NotRun));
+    let second = harness.change(1, Change::AddLearner(ReplicaId(8)));
+    harness.run();
+    assert!(matches!(harness.answer(second), Some(Outcome::Committed(_))), "{:?}", harness.answer(second));
+}
+
 /// Only one change may be pending. raft-rs returns `Ok` for a second one but turns it into an empty entry.
 #[test]
 fn a_second_change_is_refused_until_the_first_is_applied() {
