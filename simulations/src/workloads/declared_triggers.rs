@@ -18,7 +18,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     must_succeed("a credit", client.call(credit).await)?;
     let deploy = function::DeployRequest::default().name(PAY.into()).runtime("js".into()).source(PAY.into());
     let deploy = deploy.entrypoint("commons:endpoints".into()).topic(TOPIC.into()).context(context(PAY));
-    must_succeed("a deploy", client.call(deploy).await)?;
+    must_succeed("a deploy", client.call(deploy.concurrency(4)).await)?;
     let triggers = json!({PAY: {"changed": ["order"]}, "other": {}});
     let schema =
         typed::<db::SetSchemaRequest>(json!({"database": "shop", "tables": {"carts": {"triggers": triggers}}}));

@@ -24,7 +24,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     )?;
     for (name, topic) in [(PAY, TOPIC), (COUNT, "")] {
         let deploy = DeployRequest::default().name(name.into()).runtime("js".into()).source(name.into());
-        must_succeed("a deploy", client.call(deploy.topic(topic.into()).context(context(name))).await)?;
+        must_succeed("a deploy", client.call(deploy.topic(topic.into()).concurrency(4).context(context(name))).await)?;
     }
     let (called, published, ()) = try_join3(pay(&run, &client), publish(&run, &client), count(&run, &client)).await?;
     let mut orders = [called, published].concat();

@@ -48,6 +48,9 @@ pub struct Deploy {
     topic: Option<String>,
     #[command(flatten)]
     trigger: super::trigger::TriggerOptions,
+    /// How many events it handles at a time, up to 32; those with the same key keep their order [default: 1]
+    #[arg(long, value_name = "N")]
+    concurrency: Option<u32>,
     /// Turn its public URL off
     #[arg(long, conflicts_with = "public")]
     private: bool,
@@ -141,6 +144,7 @@ impl Deploy {
             ("scopes", json!(self.scope)),
             ("schedule", json!(self.schedule)),
             ("topic", json!(self.topic)),
+            ("concurrency", json!(self.concurrency)),
             ("private", json!((self.private || self.public).then_some(self.private))),
             ("end_users", json!((self.end_users || self.no_end_users).then_some(self.end_users))),
             ("respond_early", json!((self.respond_early || self.no_respond_early).then_some(self.respond_early))),

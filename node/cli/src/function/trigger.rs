@@ -14,7 +14,7 @@ pub struct TriggerOptions {
     /// The group that holds its position in the topic; give its old name to keep that through a rename [default: its name]
     #[arg(long)]
     group: Option<String>,
-    /// The attempts before an event becomes a dead letter [default: 5 for a function, 1 for a workflow]
+    /// The attempts before an event becomes a dead letter [default: 31 for a function, 1 for a workflow]
     #[arg(long, value_name = "N")]
     max_attempts: Option<u32>,
     /// The wait after an event's first failure; each further failure multiplies it by 4 [default: 1000]

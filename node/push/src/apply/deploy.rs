@@ -42,6 +42,7 @@ fn add_trigger_settings(request: &mut Code, old: &Code, new: &Code) {
     add_change(&mut request.max_attempts, &old.max_attempts, &new.max_attempts);
     add_change(&mut request.backoff_ms, &old.backoff_ms, &new.backoff_ms);
     add_change(&mut request.max_backoff_ms, &old.max_backoff_ms, &new.max_backoff_ms);
+    add_change(&mut request.concurrency, &old.concurrency, &new.concurrency);
 }
 
 /// Sends a setting if it differs from the account's. One that the entry lacks gets its default.

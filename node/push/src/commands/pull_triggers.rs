@@ -39,6 +39,7 @@ fn declaration(function: &Entry, entries: &[Entry]) -> Option<(String, Trigger)>
         max_attempts: code.max_attempts.clone(),
         backoff_ms: code.backoff_ms.clone(),
         max_backoff_ms: code.max_backoff_ms.clone(),
+        concurrency: code.concurrency.clone(),
         ..Trigger::default()
     };
     let (database, table) = changes::table_of(&code.topic)?;

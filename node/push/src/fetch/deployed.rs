@@ -44,6 +44,7 @@ pub fn read(api: &Reader, kind: Kind, name: &str) -> Result<Option<Live>> {
     code.max_attempts.omit_zero();
     code.backoff_ms.omit_zero();
     code.max_backoff_ms.omit_zero();
+    code.concurrency.omit_zero();
     code.release.omit_zero();
     code.limit.omit_zero();
     code.env.set(env_vars.unwrap_or_else(|| deployment.env_vars.clone()));

@@ -36,6 +36,7 @@ documents! {
         max_attempts: u64,
         backoff_ms: u64,
         max_backoff_ms: u64,
+        concurrency: u64,
         /// Whether a class of actors stays with the workers that run it. A plan removes this key.
         workers: bool,
         /// A plan adds this.

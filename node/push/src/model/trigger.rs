@@ -22,6 +22,7 @@ documents! {
         max_attempts: u64,
         backoff_ms: u64,
         max_backoff_ms: u64,
+        concurrency: u64,
     }
 
     pub struct On {
@@ -67,6 +68,7 @@ impl Trigger {
             max_attempts: self.max_attempts.clone(),
             backoff_ms: self.backoff_ms.clone(),
             max_backoff_ms: self.max_backoff_ms.clone(),
+            concurrency: self.concurrency.clone(),
             ..main
         }
     }

@@ -55,6 +55,7 @@ const TRIGGER_KEYS: &[Key] = &[
     ("max_attempts", Value::is_u64, "a number"),
     ("backoff_ms", Value::is_u64, "a number of milliseconds"),
     ("max_backoff_ms", Value::is_u64, "a number of milliseconds"),
+    ("concurrency", Value::is_u64, "a number"),
 ];
 
 const ON_KEY: Key = ("on", Value::is_object, "a table such as { table = \"shop/orders\", ops = [\"create\"] }");

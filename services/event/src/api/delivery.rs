@@ -1,12 +1,12 @@
 //! The requests of the job that delivers a group's events to its *target*: a webhook, a function or a workflow.
 
-use super::trigger::Delivery;
+use super::trigger::{CONCURRENCY_MAX, Delivery};
 use super::{DETAIL, ID, NAME, OFFSET, SEQ, STORED_NAME, TOPIC};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 
 wire::api_types! {
-    /// One of the places in which a group's events are delivered one at a time.
+    /// One of the places in which a group's events are delivered, one batch at a time.
     pub struct Slot {
         /// The name of the group, as the API shows it.
         #[schemars(transform = NAME.on())]
@@ -35,7 +35,7 @@ wire::api_types! {
         pub slot: Slot,
     }
 
-    /// Reads the attempt that a slot should make now.
+    /// Reads the attempts that a slot should make now.
     pub struct PeekRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
@@ -44,10 +44,10 @@ wire::api_types! {
         pub slot: Slot,
     }
 
-    /// The next attempt of a slot. Both fields are missing if there is no event, or if the slot must wait.
+    /// The next attempts of a slot. Both fields are empty if there is no event, or if the slot must wait.
     pub struct PeekResponse {
-        /// The attempt of a trigger.
-        pub delivery: Option<Delivery>,
+        /// The attempts of a trigger. They may run together.
+        pub deliveries: Vec<Delivery>,
         /// The attempt of a webhook.
         pub post: Option<Post>,
     }
@@ -95,17 +95,24 @@ wire::api_types! {
         pub retry_after: u32,
     }
 
-    /// Records the result of an attempt.
+    /// The result of an attempt.
+    pub struct AttemptResult {
+        /// The attempt.
+        pub attempt: Attempt,
+        /// It is missing if the attempt was interrupted, and may have to wait for a long time.
+        pub report: Option<Report>,
+    }
+
+    /// Records the results of the attempts that one `Peek` has returned.
     pub struct SettleRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
         /// The slot.
         pub slot: Slot,
-        /// The attempt.
-        pub attempt: Attempt,
-        /// It is missing if the attempt was interrupted, and may have to wait for a long time.
-        pub report: Option<Report>,
+        /// The results, in the order of the attempts.
+        #[schemars(transform = Bound::items(0, CONCURRENCY_MAX).on())]
+        pub results: Vec<AttemptResult>,
     }
 
     /// Ends the job of a slot, and starts another if more events have come.

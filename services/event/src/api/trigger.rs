@@ -1,7 +1,7 @@
 //! The requests with which a function or a workflow consumes a topic. They are for those two services only.
 //!
 //! Such a *consumer* is named `function:NAME` or `workflow:NAME`. It sends `Subscribe`, and the topic then calls
-//! [`Receive`] with one event at a time.
+//! [`Receive`] for each event.
 
 use super::delivery::{Attempt, Report};
 use super::{NAME, OFFSET, SEQ, TOPIC, TopicEvent};
@@ -22,9 +22,13 @@ pub const RENEWAL: &str = "rewatch";
 /// The interval of that timer.
 pub const RENEWED_EVERY: Duration = Duration::from_secs(3600);
 
+/// The most events that a trigger handles at a time.
+pub const CONCURRENCY_MAX: usize = 32;
+
 pub const GROUP_KEY: Bound = Bound::bytes(0, 64);
 pub const ATTEMPTS: Bound = Bound::range(0, 1000);
 pub const BACKOFF: Bound = super::RETRY_DELAY;
+pub const CONCURRENCY: Bound = Bound::range(0, CONCURRENCY_MAX as i64);
 
 wire::api_types! {
     /// The fields of a deployment that configure its trigger. An empty or zero field has its default.
@@ -41,6 +45,9 @@ wire::api_types! {
         /// The longest back-off in milliseconds.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: i32,
+        /// How many events it handles at a time. Only functions set it.
+        #[schemars(transform = CONCURRENCY.on())]
+        pub concurrency: i32,
     }
 
     /// Adds a consumer to its group unless it is a member, and updates its settings.
@@ -144,6 +151,11 @@ impl TriggerSettings {
             Some((kind, _)) if !self.group.is_empty() => format!("{kind}:{}", self.group),
             _ => consumer.into(),
         }
+    }
+
+    /// Returns the most events that the consumer gets together.
+    pub fn batch_size(&self) -> usize {
+        self.concurrency.max(1) as usize
     }
 
     /// Refuses settings that are not valid.

@@ -1,3 +1,4 @@
+mod batches;
 mod cost;
 mod delayed;
 mod groups;

@@ -35,16 +35,32 @@ impl std::ops::Deref for Running {
     }
 }
 
-pub fn next(events: &Sandbox, name: &str) -> Option<Running> {
+/// Returns the attempts that a function should make together.
+pub fn batch(events: &Sandbox, name: &str) -> Vec<Running> {
     let groups = events.call(GroupsRequest::default().topic(topic()).triggers(true)).unwrap().groups;
-    let slot =
-        Slot::default().group(groups.into_iter().find(|group| group.consumer == format!("function:{name}"))?.name);
-    let delivery = events.call(PeekRequest { topic: topic(), slot: slot.clone() }).unwrap().delivery?;
-    Some(Running { slot, delivery })
+    let Some(group) = groups.into_iter().find(|group| group.consumer == format!("function:{name}")) else {
+        return vec![];
+    };
+    let slot = Slot::default().group(group.name);
+    let deliveries = events.call(PeekRequest { topic: topic(), slot: slot.clone() }).unwrap().deliveries;
+    deliveries.into_iter().map(|delivery| Running { slot: slot.clone(), delivery }).collect()
 }
 
-pub fn report(events: &Sandbox, Running { slot, delivery }: Running, report: Report) {
-    events.call(SettleRequest { topic: topic(), slot, attempt: delivery.attempt, report: Some(report) }).unwrap();
+pub fn next(events: &Sandbox, name: &str) -> Option<Running> {
+    let mut batch = batch(events, name);
+    assert!(batch.len() <= 1, "{batch:?}");
+    batch.pop()
+}
+
+/// Records the results of a batch. An attempt without a report was interrupted.
+pub fn report_all(events: &Sandbox, batch: Vec<(Running, Option<Report>)>) {
+    let Some(slot) = batch.first().map(|(running, _)| running.slot.clone()) else { return };
+    let result = |(running, report): (Running, _)| AttemptResult { attempt: running.delivery.attempt, report };
+    events.call(SettleRequest { topic: topic(), slot, results: batch.into_iter().map(result).collect() }).unwrap();
+}
+
+pub fn report(events: &Sandbox, running: Running, report: Report) {
+    report_all(events, vec![(running, Some(report))]);
 }
 
 pub fn settle(events: &Sandbox, running: Running, fails: bool) {

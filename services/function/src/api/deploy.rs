@@ -1,7 +1,7 @@
 //! The requests that create and update a function.
 
 use super::*;
-use service_event::trigger::{ATTEMPTS, BACKOFF, GROUP_KEY};
+use service_event::trigger::{ATTEMPTS, BACKOFF, CONCURRENCY, GROUP_KEY};
 
 api_types! {
     /// Creates a function.
@@ -92,6 +92,9 @@ api_types! {
         /// The name of the script in logged stack traces, such as `functions/server.ts`.
         #[schemars(transform = FILE.on())]
         pub file: String,
+        /// How many events of its topic it handles at a time. Those with the same key keep their order. The default is 1.
+        #[schemars(transform = CONCURRENCY.on())]
+        pub concurrency: i32,
     }
 
     /// The new function.
@@ -169,6 +172,9 @@ api_types! {
         /// The name of the script in logged stack traces, such as `functions/server.ts`.
         #[schemars(transform = FILE.on())]
         pub file: String,
+        /// How many events of its topic it handles at a time. 0 means the default.
+        #[schemars(transform = CONCURRENCY.on())]
+        pub concurrency: Option<i32>,
     }
 
     /// The new version is stored.

@@ -164,6 +164,8 @@ api_types! {
         pub release: String,
         /// The rate limits.
         pub limit: Vec<String>,
+        /// How many events of its topic it handles at a time, or 0 for the default.
+        pub concurrency: i32,
     }
 
     /// Calls a function with a JSON object.

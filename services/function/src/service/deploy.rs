@@ -67,7 +67,8 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
                 .group(req.group)
                 .max_attempts(req.max_attempts)
                 .backoff_ms(req.backoff_ms)
-                .max_backoff_ms(req.max_backoff_ms),
+                .max_backoff_ms(req.max_backoff_ms)
+                .concurrency(req.concurrency),
         },
         ..StoreRequest::default()
     };
@@ -107,7 +108,8 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
             .group(req.group.unwrap_or(function.group))
             .max_attempts(req.max_attempts.unwrap_or(function.max_attempts))
             .backoff_ms(req.backoff_ms.unwrap_or(function.backoff_ms))
-            .max_backoff_ms(req.max_backoff_ms.unwrap_or(function.max_backoff_ms)),
+            .max_backoff_ms(req.max_backoff_ms.unwrap_or(function.max_backoff_ms))
+            .concurrency(req.concurrency.unwrap_or(function.concurrency)),
     };
     let (origin, revision) = (Origin { repo, branch, subfolder, region }, old.revision.clone());
     let change =

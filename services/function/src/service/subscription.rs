@@ -16,12 +16,13 @@ use service_support_common::inner;
 impl Func {
     pub(super) fn trigger_settings(&self) -> TriggerSettings {
         let settings = TriggerSettings::default().group(self.group.clone()).max_attempts(self.max_attempts);
-        settings.backoff_ms(self.backoff_ms).max_backoff_ms(self.max_backoff_ms)
+        settings.backoff_ms(self.backoff_ms).max_backoff_ms(self.max_backoff_ms).concurrency(self.concurrency)
     }
 
     pub(super) fn set_trigger_settings(&mut self, new: TriggerSettings) {
         (self.group, self.max_attempts) = (new.group, new.max_attempts);
         (self.backoff_ms, self.max_backoff_ms) = (new.backoff_ms, new.max_backoff_ms);
+        self.concurrency = new.concurrency;
     }
 
     /// A function whose first version did not compile names its topic, but does not read it.

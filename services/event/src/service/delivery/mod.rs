@@ -1,8 +1,8 @@
 //! Delivers the events of the groups that have a *target*: a [webhook](super::webhook), or the function or workflow of a
 //! [trigger](super::triggers).
 //!
-//! Each [`Slot`] that has events has a [`job`]. It reads an attempt with `Peek`, passes the event to the target, and
-//! records the result with `Settle`. Back-off and dead letters then work as in any group.
+//! Each [`Slot`] that has events has a [`job`]. It reads attempts with `Peek`, passes their events to the target, and
+//! records the results with `Settle`. Back-off and dead letters then work as in any group.
 
 pub mod job;
 
@@ -63,19 +63,21 @@ pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {
 
 pub fn peek(view: &View, PeekRequest { topic, slot }: PeekRequest) -> Result<PeekResponse> {
     Ok(match slot.is_of_trigger() {
-        true => PeekResponse { delivery: triggers::attempts::next(view, &topic, &slot.stored_group())?, post: None },
-        false => PeekResponse { post: webhook::request::next(view, &topic, &slot)?, delivery: None },
+        true => PeekResponse { deliveries: triggers::attempts::next(view, &topic, &slot.stored_group())?, post: None },
+        false => PeekResponse { post: webhook::request::next(view, &topic, &slot)?, deliveries: vec![] },
     })
 }
 
-pub fn settle(tx: &mut Tx, SettleRequest { topic, slot, attempt, report }: SettleRequest) -> Result<LeaveResponse> {
+pub fn settle(tx: &mut Tx, SettleRequest { topic, slot, results }: SettleRequest) -> Result<LeaveResponse> {
     tx.keep_reply_until(tx.now().plus(REPLY_KEPT));
     let Some(mut work) = GroupTx::on(tx, &topic, &slot.stored_group())? else { return Ok(LeaveResponse {}) };
-    work.progress.gap &= !(attempt.gap && report.is_some());
-    match report {
-        report if slot.is_of_trigger() => work.settle_trigger(&attempt, report)?,
-        Some(report) => work.settle_post(&slot.name, &attempt, report)?,
-        None => {}
+    for AttemptResult { attempt, report } in results {
+        work.progress.gap &= !(attempt.gap && report.is_some());
+        match report {
+            report if slot.is_of_trigger() => work.settle_trigger(&attempt, report)?,
+            Some(report) => work.settle_post(&slot.name, &attempt, report)?,
+            None => {}
+        }
     }
     work.end().map(|_| LeaveResponse {})
 }

@@ -1,18 +1,19 @@
-//! Chooses the next event of a trigger, and records the result of its attempt.
+//! Makes the next attempts of a trigger, and records their results.
 
+use super::batch::{self, is_blocked};
 use super::loops::Round;
 use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
 use crate::delivery::{Attempt, Report};
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING, Waiting};
-use crate::service::lines::{self, READY};
+use crate::service::lines::READY;
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
 use crate::service::retry::{Failure, LAST_ERRORS, NextAttempt, origin_of, read_event};
 use crate::service::settings::QUEUES;
 use crate::service::targets;
 use crate::service::unhandled::{BATCH_EVENTS, Budget};
 use crate::service::{causes, names, upgrades};
-use crate::trigger::{Consumers, Delivery, Functions, Warn, Workflows};
+use crate::trigger::{Consumers, Delivery, Functions, SubscribeRequest, Warn, Workflows};
 use sdk::prelude::*;
 use sdk::survey::Tally;
 use service_support_common::numbered::show_id;
@@ -31,29 +32,41 @@ pub fn head(rows: &impl Read, group: &String, progress: &Progress, log: &Log) ->
     }
 }
 
-/// Returns whether an earlier event with the same key is unfinished.
-fn is_blocked(rows: &impl Read, group: &str, open: &Open) -> Result<bool> {
-    Ok(lines::first(rows, group, &open.key)?.is_some_and(|(first, _)| first < open.seq))
-}
-
 fn first_unread(rows: &impl Read, progress: &Progress, log: &Log) -> Result<Option<(Open, Event)>> {
     let seq = progress.next.max(log.first);
     Ok(rows.get_at(&EVENTS, &seq)?.filter(|_| seq < log.next).map(|event| (Open::new(seq, &event), event)))
 }
 
-/// Returns the attempt that the group's consumer should make now.
-pub fn next(view: &View, topic: &str, group: &String) -> Result<Option<Delivery>> {
+/// Returns the attempts that the group's consumer should make now.
+pub fn next(view: &View, topic: &str, group: &String) -> Result<Vec<Delivery>> {
     let trigger = Trigger::read(view, group)?;
     let waiting = view.get_at(&QUEUES, group)?.map_or(0, |queue| queue.waiting);
-    let Some(consumer) = trigger.receiver(waiting) else { return Ok(None) };
+    let Some(consumer) = trigger.receiver(waiting) else { return Ok(vec![]) };
     let (progress, log) = (view.get_at(&GROUPS, group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
-    let Some((open, event)) = deliverable(view, group, &progress, &log, waiting)? else { return Ok(None) };
+    let Some(head) = deliverable(view, group, &progress, &log, waiting)? else { return Ok(vec![]) };
+    let mut deliveries = vec![];
+    for event in batch::choose(view, group, &progress, &log, head, consumer.settings.batch_size())? {
+        let gap = progress.gap && deliveries.is_empty();
+        deliveries.push(delivery(view, topic, group, &trigger, consumer, event, gap)?);
+    }
+    Ok(deliveries)
+}
+
+fn delivery(
+    view: &View,
+    topic: &str,
+    group: &String,
+    trigger: &Trigger,
+    consumer: &SubscribeRequest,
+    (open, event): (Open, Event),
+    gap: bool,
+) -> Result<Delivery> {
     let origin = origin_of(view, group, open.seq)?;
     let handover = if origin == *group { trigger.handover.clone() } else { Trigger::read(view, &origin)?.handover };
     let earlier = upgrades::earlier_forms(view, event.at, &event.message, event.is_change())?;
     let change = event.is_change().then(|| upgrades::change(view, event.at, &event.message)).transpose()?;
-    let event = to_response(view, topic, event, progress.gap)?;
-    Ok(Some(Delivery {
+    let event = to_response(view, topic, event, gap)?;
+    Ok(Delivery {
         attempt: Attempt { seq: open.seq, id: event.id.clone(), number: open.attempt(), gap: event.gap },
         consumer: consumer.consumer.clone(),
         is_slow: consumer.is_slow,
@@ -64,7 +77,7 @@ pub fn next(view: &View, topic: &str, group: &String) -> Result<Option<Delivery>
         event,
         earlier,
         change,
-    }))
+    })
 }
 
 /// Returns the [`head`], unless [`GroupTx::read_past_blocked`] has yet to read past it.
@@ -168,6 +181,7 @@ impl GroupTx<'_, '_> {
     }
 
     fn count_attempt(&mut self, &Attempt { seq, number, .. }: &Attempt, report: Report) -> Result<()> {
+        self.read_overtaken(seq)?;
         let unread = if seq == self.progress.next.max(self.log.first) { self.read_next()? } else { None };
         let Some(detail) = &report.error else { return self.finish_anywhere(seq) };
         unread.map(|(open, _)| self.store_free(open)).transpose()?;

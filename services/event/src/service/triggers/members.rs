@@ -12,7 +12,7 @@
 //! size limit stay in the topic, until there is room or a consumer resumes.
 
 use super::attempts::head;
-use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
+use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger, batch};
 use crate::api::*;
 use crate::service::delays::DELAYS;
 use crate::service::groups::{GROUPS, GroupTx, Open};
@@ -235,17 +235,21 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         }
     }
 
-    /// Notes the event that the active consumer may be handling, which its successor gets if no result is reported.
+    /// Notes the events that the active consumer may be handling, which its successor gets if no result is reported.
     fn begin_handover(&mut self) -> Result<()> {
         let work = &mut self.work;
         // A consumer that was just migrated may have been interrupted too.
         if let Some(member) = self.trigger.consumers.last().filter(|_| self.trigger.pending.is_none())
             && (work.queue.waiting == 0 || member.outlasts_outages())
-            && let Some((open, _)) = head(work.tx, &work.group, &work.progress, &work.log)?
+            && let Some(first) = head(work.tx, &work.group, &work.progress, &work.log)?
         {
-            let origin = origin_of(work.tx, &work.group, open.seq)?;
-            work.protect_interrupted(&open, &origin)?;
-            self.trigger.handover = Some(Handover { consumer: member.consumer.clone(), seq: open.seq, reserved: None });
+            let (seq, size) = (first.0.seq, member.settings.batch_size());
+            for (open, _) in batch::choose(work.tx, &work.group, &work.progress, &work.log, first, size)? {
+                let origin = origin_of(work.tx, &work.group, open.seq)?;
+                work.protect_interrupted(&open, &origin)?;
+            }
+            // Only workflows ask for their predecessor, and they get one event at a time.
+            self.trigger.handover = Some(Handover { consumer: member.consumer.clone(), seq, reserved: None });
         }
         Ok(())
     }

@@ -1,10 +1,11 @@
 //! The groups of triggers, whose consumer is a function or a workflow. [`crate::trigger`] describes the protocol.
 //!
-//! Back-off, dead letters and replay work as in any group. A trigger handles one event at a time, and an event that
-//! waits for a retry blocks its [line](super::lines), or for a workflow all others. No event is *held*, because the
+//! Back-off, dead letters and replay work as in any group. A trigger handles one [`batch`] at a time, and an event
+//! that waits for a retry blocks its [line](super::lines), or for a workflow all others. No event is *held*, because the
 //! group has only one [job](super::delivery).
 
 pub mod attempts;
+pub mod batch;
 pub mod leftovers;
 pub mod loops;
 pub mod members;
