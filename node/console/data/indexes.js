@@ -9,8 +9,8 @@ import { grid } from "./grid.js";
 /** @import { Table } from "./definition.js" */
 /** @import { Row } from "./grid.js" */
 
-/** The name of the search index is this word, followed by its fields as a JSON array. */
-const SEARCH = /^search(\[.*\])$/s;
+/** The name of the search index is this word, followed by its fields as a JSON array, and by its language if it has one. */
+const SEARCH = /^search(\[.*\])(?: in (\w+))?$/s;
 const FIELDS_HELP = "Up to four, one on each line, such as `status`, `created desc`, `lower(email)` or `items(tags)`. "
   + "Put those that queries compare with `==` first, and those that they sort by last.";
 
@@ -64,10 +64,15 @@ export function indexCards(signal, { name: table }) {
   }
 
   async function editSearch() {
-    const fields = searched((await read()).find(searched)) ?? [];
+    const index = (await read()).find(searched);
     const help = "The fields in which `db.Search` looks for words, one on each line and the most important first.";
-    ask("Search fields", "Save", field("Fields", textarea("fields", 3, fields.join("\n")), help), ({ fields }) =>
-      call("db/ConfigureSearch", { table, fields: lines(fields) }).then(list.refresh));
+    const language = input({ name: "language", value: index?.field.match(SEARCH)?.[2] ?? "" });
+    const content = [
+      field("Fields", textarea("fields", 3, searched(index)?.join("\n") ?? ""), help),
+      field("Language", language, "With a language, such as `english`, a word also finds its other forms."),
+    ];
+    ask("Search fields", "Save", content, ({ fields, language }) =>
+      call("db/ConfigureSearch", { table, fields: lines(fields), language }).then(list.refresh));
   }
 
   return card("Indexes", list, button("Search fields", attempt(editSearch)), button("New index", create));

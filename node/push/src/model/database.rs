@@ -29,6 +29,7 @@ documents! {
         /// The user's JSON Schema.
         schema: Value,
         search: Vec<String>,
+        language: String,
         vector: Vector,
         indexes: Vec<Index>,
         rules: Rules,

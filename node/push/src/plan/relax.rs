@@ -51,6 +51,7 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
         widen(table, wanted, Additions::Apply);
         if table.search.is_empty() && wanted.search.is_given() {
             table.search = wanted.search.clone();
+            table.language = wanted.language.clone();
         }
         // Migrations may write the vectors. A field that the old code knows stays in its records until the switch.
         let is_unknown =

@@ -3,6 +3,7 @@
 use super::*;
 
 const SEARCHED_FIELDS: Bound = Bound::items(0, 16).each(&FIELD);
+const LANGUAGE: Bound = Bound::bytes(0, 64);
 
 api_types! {
     /// Choose the fields in which `Search` looks for words. The table is created if it does not exist.
@@ -16,6 +17,10 @@ api_types! {
         /// The fields that hold strings or lists of strings, the most important first. An empty list removes the index.
         #[schemars(transform = SEARCHED_FIELDS.on())]
         pub fields: Vec<String>,
+        /// The language by which words are stemmed, so that `running` finds `runs`, such as `english` or `pt-BR`. Without
+        /// it, words are not stemmed.
+        #[schemars(transform = LANGUAGE.on())]
+        pub language: String,
     }
 
     /// `Search` uses these fields from now on.

@@ -6,6 +6,7 @@ use proptest::{collection::vec, sample::select};
 use sdk::Read;
 use service_db::internals::record::document::Document;
 use service_db::internals::record::text::{Text, Wanted};
+use service_support_text::stems::Language;
 
 fn configure(sandbox: &Sandbox, fields: Value) {
     sandbox.ask::<ConfigureSearchRequest>(json!({"fields": fields})).unwrap();
@@ -108,14 +109,16 @@ fn an_index_is_replaced_emptied_and_removed_without_leaving_rows() {
 #[test]
 fn the_postings_rank_records_exactly_as_their_text_does() {
     let long = ["w".repeat(28), "w".repeat(29), "w".repeat(32), "w".repeat(33), "w".repeat(29) + "𐐨"];
-    let words: Vec<String> =
-        ["a", "a", "a", "B", "b", "bc", "e.g", "東京", "京"].map(String::from).into_iter().chain(long).collect();
+    let words = "a a a a B b bc e.g 東京 京 información informacion Informaciones inform";
+    let words: Vec<String> = words.split(' ').map(String::from).chain(long).collect();
     let text = |most: usize| vec(select(words.clone()), 1..most).prop_map(|words| words.join(" "));
     let write = (0..12_usize, text(9), vec(text(4), 0..3), 0..3_usize, any::<bool>());
     let search = (text(3), prop::bool::weighted(0.2), select(&["", "k == 1", "k > 0"][..]));
-    proptest!(ProptestConfig::with_cases(24), |(writes in vec(write, 8..24), searches in vec(search, 12))| {
+    let case = (vec(write, 8..24), vec(search, 12), select(&["", "spanish"][..]));
+    proptest!(ProptestConfig::with_cases(40), |((writes, searches, language) in case)| {
         let (s, fields) = (holding(0, json!([])), ["title".to_string(), "tags".to_string()]);
-        configure(&s, json!(fields));
+        s.ask::<ConfigureSearchRequest>(json!({"fields": fields, "language": language})).unwrap();
+        let language = Language::named(language);
         s.ask::<CreateIndexRequest>(json!({"field": "k"})).unwrap();
         finish_indexing(&s);
         for (id, title, tags, k, is_indexed) in writes {
@@ -126,10 +129,10 @@ fn the_postings_rank_records_exactly_as_their_text_does() {
         let document = |record: &Value| Document { id: record["id"].clone(), data: record.as_object().unwrap().clone() };
         for (text, is_prefix, filter) in searches {
             let text = if is_prefix { text + "*" } else { text };
-            let (wanted, condition) = (Wanted::parse(&text), query::parse(filter, &Default::default()).unwrap());
+            let (wanted, condition) = (Wanted::parse(&text, language), query::parse(filter, &Default::default()).unwrap());
             let matching = stored.as_array().unwrap().iter().map(document).filter(|it| query::matches(&condition, it));
             let mut expected: Vec<_> =
-                matching.filter_map(|it| Some((wanted.score(&Text::of(it.object(), &fields))?, it.id))).collect();
+                matching.filter_map(|it| Some((wanted.score(&Text::of(it.object(), &fields, language))?, it.id))).collect();
             expected.sort_by(|a, b| a.0.total_cmp(&b.0));
             let page = s.ask::<SearchRequest>(json!({"text": text, "query": filter, "limit": 4})).unwrap();
             let ids: Vec<_> = page.records.iter().map(|record| &record.0["id"]).collect();
@@ -137,4 +140,58 @@ fn the_postings_rank_records_exactly_as_their_text_does() {
             prop_assert_eq!((ids, page.total as usize), (best, expected.len()), "{} with {}", text, filter);
         }
     });
+}
+
+#[test]
+fn a_language_finds_the_other_forms_of_a_word_with_or_without_accents() {
+    let titles = ["She runs", "Running shoes", "La información", "Las informaciones", "informacion"];
+    let records = Value::from_iter(titles.iter().zip('a'..).map(|(title, id)| json!({"id": id, "title": title})));
+    for split_rows in [0, 2] {
+        let s = holding(split_rows, records.clone());
+        for (language, text, ids) in [
+            ("", "running", "b"),
+            ("en-GB", "running", "ab"),
+            ("english", "run shoe", "b"),
+            ("english", "runni*", "b"),
+            ("Spanish", "información", "cde"),
+            ("spanish", "informacion", "ce"),
+            ("spanish", "informaciones", "cd"),
+            ("none", "información", "ce"),
+        ] {
+            s.ask::<ConfigureSearchRequest>(json!({"fields": ["title"], "language": language})).unwrap();
+            for _ in 0..2 {
+                let mut found = Vec::from_iter(found(&s, text).chars());
+                found.sort();
+                assert_eq!(String::from_iter(found), ids, "{text} in {language}");
+                finish_indexing(&s);
+            }
+        }
+    }
+    let (s, bad_field) = (holding(0, records), wire::error::reasons::BAD_FIELD);
+    s.refuses::<ConfigureSearchRequest>(json!({"fields": ["a"], "language": "klingon"}), bad_field, "english");
+    s.refuses::<ConfigureSearchRequest>(json!({"language": "english"}), bad_field, "there are none");
+}
+
+#[test]
+fn a_language_loses_no_match_that_a_search_has_without_it() {
+    let word = r"[a-eilnsyäéóçñıİIAES']{1,9}|[аеийыяЙ]{1,6}|\PC{1,3}";
+    proptest!(ProptestConfig::with_cases(200), |(word in word)| {
+        let spellings = [word.clone(), word.to_uppercase(), service_support_text::fold(&word), format!("{word}*")];
+        for (stored, text) in spellings.iter().flat_map(|stored| spellings.iter().map(move |text| (stored, text))) {
+            let record = Document { id: "".into(), data: json!({"t": stored}).as_object().unwrap().clone() };
+            let matches = |it| Wanted::parse(text, it).score(&Text::of(record.object(), &["t".into()], it)).is_some();
+            for language in Language::all().filter(|_| matches(None)) {
+                prop_assert!(matches(Some(language)), "{} in {} for {}", text, language.name, stored);
+            }
+        }
+    });
+}
+
+#[test]
+fn a_record_has_no_more_postings_with_a_language_than_it_can_have_without() {
+    let word = |n: u32| String::from_iter([n / 400, n / 20 % 20, n % 20].map(|digit| char::from(b'a' + digit as u8)));
+    let strings = Vec::from_iter((0..4000).map(|n| format!("sto{}ing", word(n))));
+    let record = Document { id: "".into(), data: json!({"t": strings}).as_object().unwrap().clone() };
+    let postings = |language| Text::of(record.object(), &["t".into()], Language::named(language)).word_scores().len();
+    assert!(postings("") == 4000 && (3998..=4000).contains(&postings("english")));
 }

@@ -5,47 +5,16 @@
 //! it is [re-indexed](super::reindex). Indexes store the output, so an analyzer never changes; a new one is added.
 
 use crate::api::BAD_LANGUAGE;
-use rust_stemmers::{Algorithm, Stemmer};
 use sdk::Result;
-use service_support_text::fold;
-use service_support_text::words::{self, Token, WORD_BYTES_MAX};
+use service_support_text::stems::Language;
+use service_support_text::words::{self, Token};
 use std::ops::Range;
-use unicode_normalization::UnicodeNormalization;
-
-/// The name, the ISO 639-1 code and the Snowball stemmer of each language.
-pub const LANGUAGES: &[(&str, &str, Algorithm)] = &[
-    ("arabic", "ar", Algorithm::Arabic),
-    ("danish", "da", Algorithm::Danish),
-    ("dutch", "nl", Algorithm::Dutch),
-    ("english", "en", Algorithm::English),
-    ("finnish", "fi", Algorithm::Finnish),
-    ("french", "fr", Algorithm::French),
-    ("german", "de", Algorithm::German),
-    ("hungarian", "hu", Algorithm::Hungarian),
-    ("italian", "it", Algorithm::Italian),
-    ("norwegian", "no", Algorithm::Norwegian),
-    ("portuguese", "pt", Algorithm::Portuguese),
-    ("romanian", "ro", Algorithm::Romanian),
-    ("russian", "ru", Algorithm::Russian),
-    ("spanish", "es", Algorithm::Spanish),
-    ("swedish", "sv", Algorithm::Swedish),
-    ("tamil", "ta", Algorithm::Tamil),
-    ("turkish", "tr", Algorithm::Turkish),
-];
 
 /// Returns the stored name of a language that is given by name or by a tag such as `pt-BR`. The empty string means no
 /// language.
 pub fn language_name(given: &str) -> Result<&'static str> {
-    let lower = given.to_ascii_lowercase();
-    let primary = lower.split(['-', '_']).next().unwrap_or_default();
-    match LANGUAGES.iter().find(|(name, code, _)| *name == lower || *code == primary) {
-        Some((name, ..)) => Ok(name),
-        None if lower.is_empty() || lower == "none" => Ok(""),
-        None => {
-            let names: Vec<_> = LANGUAGES.iter().map(|(name, ..)| *name).collect();
-            Err(BAD_LANGUAGE.because(format!("language: {given:?} has no stemmer; use none, {}", names.join(", "))))
-        }
-    }
+    let language = Language::parse(given).map_err(|why| BAD_LANGUAGE.because(format!("language: {why}")))?;
+    Ok(language.map_or("", |language| language.name))
 }
 
 /// The kinds of terms that are produced from text. Each kind's byte value is part of the stored key.
@@ -61,7 +30,7 @@ pub enum Kind {
 #[derive(Clone, Copy)]
 pub enum Analyzer {
     Legacy,
-    Standard(Option<Algorithm>),
+    Standard(Option<Language>),
 }
 
 /// One token position in a text, with the terms that match it.
@@ -79,7 +48,7 @@ pub struct Analyzed {
 impl Analyzer {
     /// The standard analyzer for a stored language name.
     pub fn standard(language: &str) -> Analyzer {
-        Analyzer::Standard(LANGUAGES.iter().find(|(name, ..)| *name == language).map(|(.., algorithm)| *algorithm))
+        Analyzer::Standard(Language::named(language))
     }
 
     pub fn analyze(self, text: &str) -> Vec<Analyzed> {
@@ -114,17 +83,9 @@ impl Analyzer {
         all
     }
 
-    /// Returns the stem of a token of `text`, if the analyzer has a language. Stemmers need the accents, so case and
-    /// accents are folded only after stemming.
+    /// Returns the stem of a token of `text`, if the analyzer has a language.
     pub fn stem(self, text: &str, token: &Token) -> Option<String> {
-        let Analyzer::Standard(Some(algorithm)) = self else { return None };
-        if token.is_unspaced || token.range.len() > WORD_BYTES_MAX {
-            return None;
-        }
-        let mut word: String = text[token.range.clone()].nfkc().collect();
-        if algorithm == Algorithm::Turkish {
-            word = word.replace('I', "ı").replace('İ', "i");
-        }
-        Some(fold(&Stemmer::create(algorithm).stem(&word.to_lowercase()))).filter(|stem| !stem.is_empty())
+        let Analyzer::Standard(Some(language)) = self else { return None };
+        language.stem(token, &text[token.range.clone()])
     }
 }

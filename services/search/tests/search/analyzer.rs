@@ -1,5 +1,6 @@
 use proptest::prelude::*;
-use service_search::internals::analyzer::{Analyzer, LANGUAGES};
+use service_search::internals::analyzer::Analyzer;
+use service_support_text::stems::Language;
 
 /// Latin, Cyrillic, Arabic and Tamil words, punctuation, and any other character.
 const TEXT: &str = r"([a-zà-ÿİı]{1,9}|[а-я]{1,9}|[\u0621-\u064a]{1,9}|[\u0b85-\u0bcd]{1,9}|[ '_.,1猫]|.){0,9}";
@@ -9,8 +10,8 @@ proptest! {
 
     #[test]
     fn stemmers_accept_arbitrary_words(word in r"[\p{Alphabetic}\pM']{1,6}|[a-zäöüßşğıİIYUé]{1,4}|[\u0621-\u0652]{1,5}") {
-        for (language, ..) in LANGUAGES {
-            for token in Analyzer::standard(language).analyze(&word) {
+        for language in Language::all() {
+            for token in Analyzer::standard(language.name).analyze(&word) {
                 prop_assert!(token.stem.is_none_or(|stem| !stem.is_empty() && !stem.contains('\0')));
             }
         }
@@ -18,8 +19,8 @@ proptest! {
 
     #[test]
     fn any_text_gives_tokens_in_order_in_every_language(text in TEXT) {
-        for (language, ..) in LANGUAGES {
-            let tokens = Analyzer::standard(language).analyze(&text);
+        for language in Language::all() {
+            let tokens = Analyzer::standard(language.name).analyze(&text);
             prop_assert!(tokens.iter().all(|token| !token.word.1.is_empty() && !token.word.1.contains('\0')));
             prop_assert!(tokens.is_sorted_by(|a, b| a.range.end <= b.range.start && a.position < b.position));
         }

@@ -6,6 +6,7 @@
 
 #![cfg(feature = "implementation")]
 
+pub mod stems;
 pub mod words;
 
 use unicode_normalization::UnicodeNormalization;

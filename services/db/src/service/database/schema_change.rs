@@ -50,7 +50,12 @@ pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaRespons
     let old = load(tx)?;
     let (table, mut source) = (defined(tx, &old, &req.table)?, old.source.clone());
     for (key, part) in req.parts.0 {
-        source.tables[&table.name][key] = part;
+        let definition = source.tables[&table.name].as_object_mut().expect("a stored definition is an object");
+        if part.is_null() {
+            definition.shift_remove(&key);
+        } else {
+            definition.insert(key, part);
+        }
     }
     let mut reply = replace(tx, Some(&old), source)?;
     let new = load(tx)?;

@@ -17,17 +17,23 @@ use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::call;
 use service_support_query::sort_key::{Direction, SortKey};
+use service_support_text::stems::Language;
 use wire::error::reasons::BAD_FIELD;
 
 pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<ConfigureSearchResponse> {
     let fields = req.fields.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
+    let language = Language::parse(&req.language).map_err(|why| BAD_FIELD.refuse(format!("language: {why}")))?;
+    if language.is_some() && fields.is_empty() {
+        return Err(BAD_FIELD.refuse("language: it applies to `fields`, but there are none"));
+    }
     let table = Target::resolve(req.table)?;
     if table.kind == Kind::Database {
-        return call(&cx, routing::edit(table.name, "search", fields.into())).await.map(|_| ConfigureSearchResponse {});
+        let parts = [("search", fields.into()), ("language", language.map(|language| language.name).into())];
+        return call(&cx, routing::edit(table.name, parts)).await.map(|_| ConfigureSearchResponse {});
     }
     let (index, table) = match fields.is_empty() {
         true => (String::new(), Kind::Standalone.if_there(table.pin(&cx).await)?),
-        false => (postings::name(&fields)?, Some(table.open(&cx).await?)),
+        false => (postings::name(&fields, language)?, Some(table.open(&cx).await?)),
     };
     if let Some(table) = table {
         call(&cx, SetSearchRequest { table, index }).await?;
@@ -60,7 +66,7 @@ async fn by_words(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result
     if search.is_empty() {
         return Err(NO_SEARCH.because("the table has no search index: choose its fields with ConfigureSearch"));
     }
-    if Wanted::parse(&bindings.text).terms().next().is_none() {
+    if Wanted::parse(&bindings.text, None).terms().next().is_none() {
         return Ok(bodies::SearchPage::default());
     }
     let order = "desc".into();

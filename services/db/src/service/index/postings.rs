@@ -1,5 +1,6 @@
 //! The search index of a table. It is one of the table's [indexes](super), and its name lists its fields, as in
-//! `search["title","tags"]`.
+//! `search["title","tags"]`. If it stems words, its language follows, as in `search["title"] in english`. A *word* is then
+//! any of a word's [forms](crate::service::record::text).
 //!
 //! | key | used for |
 //! |---|---|
@@ -22,6 +23,7 @@ use crate::service::record::upgrades;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{SortKey, Span};
+use service_support_text::stems::Language;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -32,6 +34,7 @@ pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").l
 /// The timer waits this long after a write, so that all writes in that period are indexed together.
 pub const INDEX_DELAY: Duration = Duration::from_millis(100);
 const TIMER: &str = "words";
+const BEFORE_LANGUAGE: &str = " in ";
 /// The longest name of a search index. It equals the limit on a field name in the messages between the parts of a
 /// table.
 const NAME_BYTES_MAX: usize = 256;
@@ -48,17 +51,37 @@ const BATCH_POSTINGS: usize = 4000;
 const BATCH_BYTES: usize = 256 << 10;
 
 /// Returns the name of the search index of these canonical fields.
-pub fn name(fields: &[String]) -> Result<String> {
-    let name = format!("search{}", serde_json::Value::from(fields));
+pub fn name(fields: &[String], language: Option<Language>) -> Result<String> {
+    let name = unchecked_name(fields, language);
     if name.len() > NAME_BYTES_MAX {
         return Err(BAD_PATH.because(format!("fields: the index's name, {name}, is over {NAME_BYTES_MAX} bytes")));
     }
     Ok(name)
 }
 
-/// Reverses [`name`].
+fn unchecked_name(fields: &[String], language: Option<Language>) -> String {
+    let end = language.map_or_else(String::new, |language| format!("{BEFORE_LANGUAGE}{}", language.name));
+    format!("search{}{end}", serde_json::Value::from(fields))
+}
+
+/// Returns the name that an index has after its fields have been renamed.
+pub fn renamed(name: &str, rename: impl Fn(&str) -> String) -> String {
+    unchecked_name(&Vec::from_iter(fields(name).iter().map(|field| rename(field))), language(name))
+}
+
+/// Splits a name after its list of fields.
+fn split(name: &str) -> (&str, &str) {
+    name.split_at(name.rfind(']').map_or(0, |at| at + 1))
+}
+
+/// Returns the fields in a [`name`].
 pub fn fields(name: &str) -> Vec<String> {
-    name.strip_prefix("search").and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()
+    split(name).0.strip_prefix("search").and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()
+}
+
+/// Returns the language in a [`name`].
+pub fn language(name: &str) -> Option<Language> {
+    split(name).1.strip_prefix(BEFORE_LANGUAGE).and_then(Language::named)
 }
 
 fn pending(index: &FieldIndex) -> SortKey {
@@ -81,8 +104,19 @@ fn of_word(index: &FieldIndex, word: &str) -> SortKey {
 
 /// Returns the ranges of index entries that cover every record containing `term`.
 pub fn spans(index: &FieldIndex, term: &Term) -> Vec<Span> {
-    let postings = if term.is_prefix { starting(index, &term.token) } else { of_word(index, &term.token) };
-    vec![Span::under(pending(index)), Span::under(postings)]
+    let postings: BTreeSet<SortKey> = match term {
+        Term::Word(stems) => stems.iter().map(|stem| of_word(index, stem)).collect(),
+        Term::Prefix(start) => [starting(index, start)].into(),
+    };
+    std::iter::once(pending(index)).chain(postings).map(Span::under).collect()
+}
+
+/// Returns whether the [`spans`] of a term cover the postings of a stored word.
+fn covers(term: &Term, word: &str) -> bool {
+    match term {
+        Term::Word(stems) => stems.iter().any(|stem| shortened(stem) == word),
+        Term::Prefix(start) => word.starts_with(shortened(start)),
+    }
 }
 
 /// Returns the `created` version of the record that an entry in [`spans`] refers to, and its score if it has one.
@@ -127,10 +161,11 @@ impl<'a> Scorer<'a> {
             return Ok(Verdict::Unknown);
         }
         let mut sum = self.wanted.has_only_words().then_some(0.0);
-        for term in self.wanted.terms().filter(|term| !term.is_prefix) {
+        for term in self.wanted.terms() {
+            let Some(form) = term.only_form() else { continue };
             let score = match known.filter(|(read, _)| *read == term) {
                 Some((_, score)) => Some(score),
-                None => match rows.get_at(&ENTRIES, &of_word(self.index, &term.token).then(&place(created)))? {
+                None => match rows.get_at(&ENTRIES, &of_word(self.index, form).then(&place(created)))? {
                     Some(value) => score_of(value),
                     None => return Ok(Verdict::NoMatch),
                 },
@@ -154,9 +189,9 @@ pub fn record(
     if *entry != mark && view.get_at(&ENTRIES, &mark)?.is_some() {
         return Ok(None);
     }
-    if *entry != mark && term.is_prefix {
+    if *entry != mark && term.only_form().is_none() {
         let words = view.get_at(&INDEXED, &created)?.unwrap_or_default();
-        let first = words.iter().find(|word| word.starts_with(shortened(&term.token)));
+        let first = words.iter().find(|word| covers(term, word));
         if first.is_none_or(|word| of_word(index, word).then(&place(created)) != *entry) {
             return Ok(None);
         }
@@ -198,7 +233,7 @@ pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
         if let Some(record) = tx.get_at(&RECORDS, &place(*created))? {
             let record = record.upgraded(&upgrades)?;
             bytes += record.json.len();
-            for (word, score) in Text::of(record.document()?.object(), &fields).word_scores() {
+            for (word, score) in Text::of(record.document()?.object(), &fields, language(&index.field)).word_scores() {
                 let value = if word.len() <= SCORED_BYTES_MAX { !(score.to_bits() as i64) } else { *created };
                 words.insert(shortened(word).to_string(), value);
             }

@@ -400,7 +400,7 @@ fn for_extra(index: &FieldIndex, id: i64, extra: Extra, goal: &Goal) -> Plan {
 /// One plan for each of the longest words of a search, which are likely to be its rarest.
 fn by_words(index: &FieldIndex, wanted: &Wanted) -> Vec<Plan> {
     let mut terms: Vec<_> = wanted.terms().collect();
-    terms.sort_by_key(|term| (term.is_prefix, std::cmp::Reverse(term.token.len())));
+    terms.sort_by_key(|term| (term.only_form().is_none(), std::cmp::Reverse(term.texts()[0].len())));
     let plan = |(term, rank): (&Term, i64)| {
         let (id, spans) = (index.number + 2 + (rank << KIND_SHIFT), postings::spans(index, term));
         Plan {

@@ -171,7 +171,7 @@ impl Declared {
             return text.into();
         }
         if field::is_search(text) {
-            return format!("search{}", Value::from_iter(postings::fields(text).iter().map(|it| self.field(it))));
+            return postings::renamed(text, |field| self.field(field));
         }
         if let (keys, Some(condition)) = definition::split(text)
             && let Ok(condition) = Condition::parse(condition)

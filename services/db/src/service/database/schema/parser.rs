@@ -19,6 +19,7 @@ use sdk::prelude::*;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use service_support_query::field_types::{self, TableTypes};
+use service_support_text::stems::Language;
 use std::collections::{BTreeMap, BTreeSet};
 
 const TABLES_MAX: usize = 100;
@@ -37,6 +38,7 @@ struct Definition {
     indexes: Vec<WrittenIndex>,
     references: BTreeMap<String, String>,
     search: Vec<String>,
+    language: String,
     topic: String,
     triggers: Triggers,
     ids: Option<String>,
@@ -166,7 +168,19 @@ impl Parser<'_> {
             return Err(bad(&place, "must be an object"));
         }
         let Definition {
-            schema, rules, fields, indexes, references, search, topic, triggers, ids, limits, vector, ..
+            schema,
+            rules,
+            fields,
+            indexes,
+            references,
+            search,
+            language,
+            topic,
+            triggers,
+            ids,
+            limits,
+            vector,
+            ..
         } = Definition::deserialize(written).map_err(|why| bad(&place, why))?;
         if topic.len() > NAME_BYTES_MAX {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
@@ -210,7 +224,11 @@ impl Parser<'_> {
             let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
             table.references.insert(field, reference);
         }
-        add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
+        let language = Language::parse(&language).map_err(|why| bad(&format!("{place}.language"), why))?;
+        if language.is_some() && search.is_empty() {
+            return Err(bad(&format!("{place}.language"), "it applies to the fields in `search`, but there are none"));
+        }
+        add_indexes(&mut table, &indexes, &search, language, lookups).map_err(|error| bad(&place, error.detail))?;
         if let Some(vector) = vector {
             table.vector = Some(vector_schema::parse(&format!("{place}.vector"), &vector, &table)?);
         }
@@ -282,6 +300,7 @@ fn add_indexes(
     table: &mut TableSchema,
     listed: &[WrittenIndex],
     search: &[String],
+    language: Option<Language>,
     lookups: &BTreeMap<String, Lookup>,
 ) -> Result<()> {
     let (mut for_queries, mut seen) = (vec![], BTreeSet::new());
@@ -315,7 +334,8 @@ fn add_indexes(
     }
     if !search.is_empty() {
         let fields = search.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
-        table.search = postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))))?;
+        table.search =
+            postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))), language)?;
     }
     if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
         let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");

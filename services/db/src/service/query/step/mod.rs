@@ -89,7 +89,8 @@ pub fn measured(
         rows.expect_rows(STEP_ROWS.get())?;
     }
     // In a search, `order_by` holds the name of the search index whose fields are scored.
-    let search = (!text.is_empty()).then(|| (Wanted::parse(text), postings::fields(&req.order_by)));
+    let words = || Wanted::parse(text, postings::language(&req.order_by));
+    let search = (!text.is_empty()).then(|| (words(), postings::fields(&req.order_by)));
     let search = search.as_ref();
     let index = part.search_index().filter(|index| index.field == req.order_by && index.is_usable());
     let scorer = index.zip(search).map(|(index, (wanted, _))| Scorer::new(rows, index, wanted)).transpose()?;

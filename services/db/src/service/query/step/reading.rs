@@ -159,8 +159,8 @@ impl<'a> Step<'a> {
         }
         if let Some((wanted, fields)) = search {
             let score = score.or_else(|| {
-                let text = Text::of(values, fields);
-                self.bytes += text.tokens().count() * (TOKEN_BYTES + wanted.terms().count());
+                let text = Text::of(values, fields, wanted.language);
+                self.bytes += text.word_count() * (TOKEN_BYTES + wanted.terms().count());
                 wanted.score(&text)
             });
             return Ok(score.map(|score| self.count_scored(score, record.created)));
