@@ -43,13 +43,13 @@ const WORDS: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
 const NEAR: Bound = Bound::bytes(0, 128 << 10);
 
 api_types! {
-    /// Find records by their words or by their meaning, the best match first.
+    /// Find records by their words, by their meaning or by both, the best match first.
     pub struct SearchRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
-        /// The words to find. Case and accents are ignored, and `sun*` finds every word that starts with `sun`. Give
-        /// either this or `near`.
+        /// The words to find. Case and accents are ignored, and `sun*` finds every word that starts with `sun`. Beside
+        /// `near`, both rankings are combined.
         #[schemars(transform = WORDS.on())]
         pub text: String,
         /// A further condition, written as in `Read`.
@@ -85,7 +85,7 @@ api_types! {
         pub cursor: String,
         /// What in the request may not do what was intended, and why records lack their vector.
         pub warnings: Vec<String>,
-        /// With `near`, the cosine of each record, from -1 to 1.
+        /// With `near`, the cosine of each record, from -1 to 1. With `text` as well, a score from its two ranks.
         pub scores: Vec<f64>,
         /// With `near`, about how many records cannot be found because they lack their vector. End users get 0.
         pub waiting: i32,

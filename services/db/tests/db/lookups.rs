@@ -161,7 +161,7 @@ fn a_sorted_page_under_a_team_rule_examines_one_page_of_rows() {
     let both = service_support_query::syntax::Expr::All(vec![teams, asked]);
     let first = inner::StepRequest { order_by: "due".into(), ..Default::default() };
     let page = with_rows(&sandbox, |rows, part| {
-        merge::here(rows, part, first, (&both, &Default::default()), 5, &mut budget(100))
+        merge::here(rows, part, first, (&both, &Default::default()), "", 5, &mut budget(100))
     })
     .unwrap();
     // It reads the page, the row that follows, and the next entry of each of the other two teams.

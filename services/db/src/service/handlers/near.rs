@@ -33,16 +33,13 @@ impl LimitedService for Db {
 
 pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<SearchPage> {
     let SearchRequest { table, text, query, params, limit, cursor, fields, near } = req;
-    if !text.is_empty() {
-        return Err(bad_near("cannot be combined with text: send one of them"));
-    }
     if !cursor.is_empty() {
         return Err(BAD_CURSOR.because("cursor: a search with near has one page: raise limit instead"));
     }
     let want = page_size(0, limit)?;
     let fields = field::outermost_paths(&fields)?;
     let table = access::table(user, table)?;
-    let bindings = reads::bind(user, &table, &query, params)?;
+    let bindings = reads::bind(user, &table, &query, params)?.text(text);
     if table.kind != Kind::Database {
         return Err(NO_SEARCH.because("near: only the tables of a database have vectors"));
     }

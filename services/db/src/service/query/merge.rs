@@ -97,6 +97,7 @@ pub fn here(
     part: &Part,
     first: StepRequest,
     wanted: (&Query, &Derived),
+    text: &str,
     limit: i32,
     budget: &mut Budget,
 ) -> Result<Merged> {
@@ -104,7 +105,7 @@ pub fn here(
     // Each step gets the same budget for related records, because its plan depends on that.
     let (mut merged, related) = (Merged::default(), *budget);
     while let Some(request) = waiting.pop() {
-        let (answer, bytes) = step::measured(rows, part, &request, wanted, "", related)?;
+        let (answer, bytes) = step::measured(rows, part, &request, wanted, text, related)?;
         budget.spend(answer.plan.examined as usize, bytes)?;
         waiting.extend(merged.take(request, answer, limit)?);
     }

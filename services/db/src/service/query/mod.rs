@@ -14,6 +14,7 @@ pub mod dependencies;
 pub mod find;
 pub mod fingerprint;
 pub mod groups;
+pub mod hybrid;
 pub mod list;
 pub mod lookup;
 pub mod merge;

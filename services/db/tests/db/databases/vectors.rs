@@ -70,7 +70,7 @@ fn bad_vectors_searches_and_declarations_are_refused() {
         refused(near(&sandbox, None, json!({"near": vector})), BAD_VECTOR, words);
     }
     refused(near(&sandbox, None, json!({"near": "a text"})), BAD_VECTOR, "pass a vector");
-    refused(near(&sandbox, None, json!({"near": [1, 0], "text": "a"})), BAD_VECTOR, "combined");
+    refused(near(&sandbox, None, json!({"near": [1, 0], "text": "a"})), NO_SEARCH, "declare `search`");
     refused(near(&sandbox, None, json!({"near": [1, 0], "cursor": "00"})), BAD_CURSOR, "one page");
     refused(near(&with_tables(json!({"t": {}})), None, json!({"near": [1, 0]})), NO_SEARCH, "declare `vector`");
     refused(near(&sandbox, None, json!({})), wire::error::reasons::BAD_FIELD, "text: must not be empty");
@@ -165,4 +165,50 @@ fn a_large_table_needs_an_index_and_leaves_no_row_behind() {
         assert!(section.scan(&vector::VECTORS).first().unwrap().is_none());
         assert!(section.scan(&vector::UNPACKED).first().unwrap().is_none());
     });
+}
+
+#[test]
+fn words_and_a_vector_give_one_ranking_of_what_the_caller_may_read() {
+    let mut table = json!({"search": ["title"], "language": "en", "rules": {"read": "owner == $user"}});
+    table["vector"] = declared()["vector"].take();
+    let sandbox = with_tables(json!({"t": table}));
+    let record =
+        |id, owner: &str, title: &str, v: Value| create("t", id, json!({"owner": owner, "title": title, "v": v}));
+    let ranking = |user, mut request: Value| {
+        request["near"] = json!([1, 0]);
+        let page = near(&sandbox, user, request).unwrap();
+        (String::from_iter(page.records.iter().map(|record| record.0["id"].as_str().unwrap())), page.scores)
+    };
+    write(&sandbox, [record("w", "ann", "Spare valves for old pumps", Value::Null)]);
+    assert_eq!(ranking(Some("ann"), json!({"text": "valve"})), ("w".into(), vec![0.016393]));
+    write(&sandbox, [record("x", "bob", "Valve", json!([1, 0])), record("n", "ann", "Tap", json!([1, 0.1]))]);
+    write(&sandbox, [record("b", "ann", "Valve", json!([1, 1])), record("f", "ann", "Hose", json!([0, 1]))]);
+    for _ in 0..2 {
+        let scores = vec![0.032522, 0.016393, 0.016129, 0.015873];
+        assert_eq!(ranking(Some("ann"), json!({"text": "valve"})), ("bnwf".into(), scores));
+        assert_eq!(ranking(Some("ann"), json!({"text": "valve", "limit": 1})).0, "b");
+        assert_eq!(ranking(Some("ann"), json!({"text": "valve", "query": "id != 'b'"})).0, "wnf");
+        assert_eq!(ranking(Some("ann"), json!({"text": "?"})).0, "nbf");
+        assert_eq!(ranking(Some("eve"), json!({"text": "valve"})).0, "");
+        assert_eq!(ranking(None, json!({"text": "tap", "limit": 2})).0, "nx");
+        pass_seconds(&sandbox, 1);
+    }
+}
+
+#[test]
+fn a_language_survives_a_rename_and_leaves_the_definition_when_it_is_removed() {
+    let sandbox = with_tables(json!({"t": {"search": ["title"], "language": "english"}}));
+    write(&sandbox, [create("t", "a", json!({"title": "She runs"}))]);
+    let total = || near(&sandbox, None, json!({"text": "running"})).unwrap().total;
+    let set = |table: Value| sandbox.ask::<SetSchemaRequest>(json!({"database": "app", "tables": {"t": table}}));
+    set(json!({"search": ["name"], "language": "english", "renamed": {"title": "name"}})).unwrap();
+    for _ in 0..2 {
+        assert_eq!(total(), 1);
+        pass_seconds(&sandbox, 1);
+    }
+    sandbox.ask::<ConfigureSearchRequest>(json!({"table": "app/t", "fields": ["name"]})).unwrap();
+    assert_eq!(total(), 0);
+    assert!(!set(json!({"search": ["name"], "renamed": {"title": "name"}})).unwrap().changed);
+    refused(set(json!({"search": ["name"], "language": "klingon"})), BAD_SCHEMA, "tables.t.language");
+    refused(set(json!({"language": "english"})), BAD_SCHEMA, "there are none");
 }

@@ -127,7 +127,7 @@ pub fn children(relations: &Relations, link: &Link, id: &str, step: StepRequest)
     let (section, part) = relations.table(&link.table)?;
     let query = link.visible(query::is_exactly(&link.path, Value::from(id)));
     let (before, mut left) = (relations.left(), relations.left());
-    let found = merge::here(&section, &part, step, (&query, &Derived::new()), CHILDREN_MAX, &mut left)?;
+    let found = merge::here(&section, &part, step, (&query, &Derived::new()), "", CHILDREN_MAX, &mut left)?;
     relations.spend(before.rows - left.rows, before.bytes - left.bytes)?;
     Ok(found)
 }

@@ -8,7 +8,7 @@ use crate::service::database::rules::conditions::Asked;
 use crate::service::database::rules::permissions::Visibility;
 use crate::service::database::vectors::vector_records;
 use crate::service::query::merge::PAGE_BYTES;
-use crate::service::query::{NEVER, nearest};
+use crate::service::query::{NEVER, Query, hybrid, nearest};
 use crate::service::record::{stored, upgrades};
 use crate::service::vector::models::{self, REBUILD, Rebuild};
 use crate::service::vector::{STATE, State, values};
@@ -26,6 +26,10 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
     else {
         return Err(NO_SEARCH.because("near: the table has no vectors: declare `vector` in its definition"));
     };
+    let text = bindings.text.as_str();
+    if !text.is_empty() && table.search.is_empty() {
+        return Err(NO_SEARCH.because("text: the table has no search index: declare `search` in its definition"));
+    }
     let mut reply = Nearest::default().warnings(warnings);
     if reader.is_none() {
         reply.waiting = (state.expected() + state.refused) as i32;
@@ -46,14 +50,14 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         values::check_dimensions(vector.len(), state.dimensions)
             .map_err(|why| BAD_VECTOR.because(format!("near: {why}")))?;
     }
-    if query == NEVER || state.count == 0 {
+    if query == NEVER {
         return Ok(reply);
     }
-    if vector.is_empty() {
+    if vector.is_empty() && state.count > 0 {
         reply.other_model = Some(models::searched(&section, &state)?);
         return Ok(reply.needs_vector(true).limits(table.search_limits.clone()));
     }
-    if let Some(model) = model {
+    if let Some(model) = model.filter(|_| state.count > 0) {
         reply.is_new_model = models::wanted(&section, &state)?.as_ref() != Some(&model);
         reply.other_model = Some(models::searched(&section, &state)?).filter(|searched| *searched != model);
         if reply.other_model.is_some() {
@@ -61,7 +65,7 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         }
     }
 
-    let found = nearest::find(&section, &state, &query, &vector, step.want as usize)?;
+    let found = rank(&section, &state, &query, &vector, (&table.search, text), step.want as usize)?;
     let upgrades = upgrades::of(&section)?;
     let mut bytes = 0;
     for (score, position) in found.page {
@@ -83,6 +87,29 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         reply.scores.push((score * 1e6).round() / 1e6);
     }
     Ok(reply.examined(found.examined as i32))
+}
+
+/// Ranks the records by `vector`, and also by the words of `text` in the search index `index` if there is a text.
+fn rank(
+    rows: &impl Read,
+    state: &State,
+    query: &Query,
+    vector: &[f32],
+    (index, text): (&str, &str),
+    limit: usize,
+) -> Result<nearest::Nearest> {
+    let by_meaning = |limit| match state.count {
+        0 => Ok(nearest::Nearest::default()),
+        _ => nearest::find(rows, state, query, vector, limit),
+    };
+    if text.is_empty() {
+        return by_meaning(limit);
+    }
+    let depth = limit.max(hybrid::DEPTH_MIN);
+    let near = by_meaning(depth)?;
+    let (by_words, examined) = hybrid::by_words(rows, index, query, text, depth)?;
+    let rankings = [near.page.into_iter().map(|(_, position)| position).collect(), by_words];
+    Ok(nearest::Nearest { page: hybrid::fuse(rankings, limit), examined: near.examined + examined })
 }
 
 pub fn rebuilding() -> Error {

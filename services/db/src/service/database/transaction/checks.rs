@@ -62,7 +62,7 @@ fn holds(rows: &View, check: &Check, request: StepRequest, asked: &Asked, budget
     let part = Part::load(rows)?;
     let mut run = |request, limit| match *query == NEVER {
         true => Ok(merge::Merged::default()),
-        false => merge::here(rows, &part, request, (query, &asked.derived), limit, budget),
+        false => merge::here(rows, &part, request, (query, &asked.derived), "", limit, budget),
     };
     match check.count {
         Some(count) if *query == ALWAYS => Ok(i64::from(count) == part.count),
