@@ -72,7 +72,7 @@ export function indexCards(signal, { name: table }) {
       field("Language", language, "With a language, such as `english`, a word also finds its other forms."),
     ];
     ask("Search fields", "Save", content, ({ fields, language }) =>
-      call("db/ConfigureSearch", { table, fields: lines(fields), language }).then(list.refresh));
+      call("db/ConfigureSearch", { table, fields: lines(fields), language: fields.trim() ? language : "" }).then(list.refresh));
   }
 
   return card("Indexes", list, button("Search fields", attempt(editSearch)), button("New index", create));

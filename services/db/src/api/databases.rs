@@ -38,7 +38,7 @@ api_types! {
         /// The tables, by name. Each can have a `schema` (JSON Schema 2020-12), `rules` (`read`, `create`, `update`,
         /// `delete`), `fields` (`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule), `indexes` (each
         /// with `fields` and `unique`), `references` (such as `"team": "teams cascade"`, or with `restrict` or
-        /// `unset`), `search` (a list of fields) and a `topic` for its changes. `renamed` (such as
+        /// `unset`), `search` (a list of fields) with its `language`, and a `topic` for its changes. `renamed` (such as
         /// `{"old": "new"}`), `backfill` (values for the records that lack them) and `dropped` (a list of fields)
         /// change all its records at once. With `"ids": "users"`, a record is deleted with the user who has its id.
         /// `commons push` adds `triggers`, which must stay for a project's declared triggers to run.

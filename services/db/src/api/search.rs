@@ -87,7 +87,7 @@ api_types! {
         pub warnings: Vec<String>,
         /// With `near`, the cosine of each record, from -1 to 1. With `text` as well, a score from its two ranks.
         pub scores: Vec<f64>,
-        /// With `near`, about how many records cannot be found because they lack their vector. End users get 0.
+        /// With `near`, about how many records lack their vector, so that only words can find them. End users get 0.
         pub waiting: i32,
     }
 

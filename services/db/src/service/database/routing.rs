@@ -131,10 +131,10 @@ pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
 }
 
 fn set_indexes(tx: &mut Tx, table: String, listed: Vec<Value>) -> Result<()> {
-    schema_change::edit_table(tx, edit(table, [("indexes", listed.into())])).map(|_| ())
+    schema_change::edit_table(tx, edit(table, "indexes", listed.into())).map(|_| ())
 }
 
 /// Returns the request that replaces one part of a table's definition.
-pub fn edit<const N: usize>(table: String, parts: [(&str, Value); N]) -> EditTableRequest {
-    EditTableRequest { table, parts: JsonObject(Map::from_iter(parts.map(|(key, part)| (key.into(), part)))) }
+pub fn edit(table: String, key: &str, part: Value) -> EditTableRequest {
+    EditTableRequest { table, parts: JsonObject(Map::from_iter([(key.into(), part)])) }
 }

@@ -49,14 +49,12 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
 pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaResponse> {
     let old = load(tx)?;
     let (table, mut source) = (defined(tx, &old, &req.table)?, old.source.clone());
-    for (key, part) in req.parts.0 {
-        let definition = source.tables[&table.name].as_object_mut().expect("a stored definition is an object");
-        if part.is_null() {
-            definition.shift_remove(&key);
-        } else {
-            definition.insert(key, part);
-        }
+    let definition = source.tables[&table.name].as_object_mut().expect("a stored definition is an object");
+    // `ConfigureSearch` sets both keys, and leaves out a language that is empty.
+    if req.parts.0.contains_key("search") && !req.parts.0.contains_key("language") {
+        definition.shift_remove("language");
     }
+    definition.extend(req.parts.0);
     let mut reply = replace(tx, Some(&old), source)?;
     let new = load(tx)?;
     reply.warnings = review::of_rules(&new, defined(tx, &new, &req.table)?)?;

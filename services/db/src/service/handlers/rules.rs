@@ -11,7 +11,7 @@ use service_support_common::inner::call;
 
 pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse> {
     let rules = json!({"read": req.read, "create": req.create, "update": req.update, "delete": req.delete});
-    match call(&cx, routing::edit(table_id(req.table)?, [("rules", rules)])).await {
+    match call(&cx, routing::edit(table_id(req.table)?, "rules", rules)).await {
         Err(error) if error.is(&BAD_SCHEMA) => Err(BAD_RULE.because(error.detail)),
         edited => Ok(SetRulesResponse { warnings: edited?.warnings }),
     }

@@ -28,8 +28,9 @@ pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<Con
     }
     let table = Target::resolve(req.table)?;
     if table.kind == Kind::Database {
-        let parts = [("search", fields.into()), ("language", language.map(|language| language.name).into())];
-        return call(&cx, routing::edit(table.name, parts)).await.map(|_| ConfigureSearchResponse {});
+        let mut edit = routing::edit(table.name, "search", fields.into());
+        edit.parts.0.extend(language.map(|language| ("language".into(), language.name.into())));
+        return call(&cx, edit).await.map(|_| ConfigureSearchResponse {});
     }
     let (index, table) = match fields.is_empty() {
         true => (String::new(), Kind::Standalone.if_there(table.pin(&cx).await)?),

@@ -6,6 +6,7 @@
 use super::budget::Budget;
 use super::related::Derived;
 use super::{Query, merge};
+use crate::api::NEEDS_INDEX;
 use crate::api::inner::StepRequest;
 use crate::service::index::{self, ENTRIES};
 use crate::service::record::text::Wanted;
@@ -26,7 +27,13 @@ pub fn by_words(rows: &impl Read, index: &str, query: &Query, text: &str, limit:
     }
     let step = StepRequest { order_by: index.into(), order: "desc".into(), keys_only: true, ..Default::default() };
     let mut budget = BUDGET;
-    let found = merge::here(rows, &Part::load(rows)?, step, (query, &Derived::new()), text, limit as i32, &mut budget)?;
+    let part = Part::load(rows)?;
+    let found = merge::here(rows, &part, step, (query, &Derived::new()), text, limit as i32, &mut budget);
+    let found = found.map_err(|error| match part.search_index() {
+        _ if !error.is(&NEEDS_INDEX) => error,
+        Some(index) if index.is_usable() => NEEDS_INDEX.because("text: too many records have these words: add a word"),
+        _ => NEEDS_INDEX.because("text: the search index is still being built: try again later, or leave `text` out"),
+    })?;
     let mut positions = vec![];
     for hit in found.hits.values() {
         positions.extend(rows.get_at(&ENTRIES, &index::entry_of_id(&hit.id))?);
