@@ -1,5 +1,6 @@
 //! Read access to the rows of one entity.
 
+use crate::memory::ContentCache;
 use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
 use crate::runtime::seal::{derive, frame};
@@ -8,7 +9,7 @@ use crate::scan::Scan;
 use crate::section;
 use crate::table::{RawLayout, Stored, key_bytes};
 use crate::tx::Scope;
-use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
+use crate::{Format, Index, Limit, Owner, Reason, Resources, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -42,6 +43,12 @@ pub trait Read {
     #[doc(hidden)]
     fn expect_rows(&self, _count: usize) -> Result<()> {
         Ok(())
+    }
+
+    /// Returns the node's cache. A command has none, because it sees rows that may never be committed.
+    #[doc(hidden)]
+    fn cache(&self) -> Option<ContentCache> {
+        None
     }
 
     /// Returns the name of the current [section](crate::Tx::section), which is empty outside all sections.
@@ -241,6 +248,7 @@ pub struct View<'a> {
     scope: Cow<'a, Scope>,
     rows: Source<'a>,
     format: Format,
+    resources: Option<&'a Resources>,
     section: String,
     dependencies: Option<&'a RefCell<Dependencies>>,
     /// The table of the last lookup and the prefix of its rows, because a query often reads many rows of one table.
@@ -268,6 +276,7 @@ impl<'a> View<'a> {
             scope,
             rows,
             format: wire::Formats::KNOWN.newest,
+            resources: None,
             section: String::new(),
             dependencies: None,
             last_prefix: Cell::new(None),
@@ -277,7 +286,8 @@ impl<'a> View<'a> {
     fn of(reader: &'a dyn Read, section: &str) -> View<'a> {
         let (scope, format, section) =
             (Cow::Borrowed(reader.scope()), reader.active_format(), section::checked(section));
-        View { scope, rows: Source::Reader(reader), format, section, dependencies: None, last_prefix: Cell::new(None) }
+        let rows = Source::Reader(reader);
+        View { scope, rows, format, resources: None, section, dependencies: None, last_prefix: Cell::new(None) }
     }
 
     /// Runs `query`, and returns its result with the key prefixes of the tables that it read, so that a live query runs
@@ -295,6 +305,12 @@ impl<'a> View<'a> {
     #[doc(hidden)]
     pub fn with_format(self, format: Format) -> View<'a> {
         View { format, ..self }
+    }
+
+    /// Gives the view the cache among the node's resources.
+    #[doc(hidden)]
+    pub fn with_cache_of(self, resources: &'a Resources) -> View<'a> {
+        View { resources: Some(resources), ..self }
     }
 }
 
@@ -332,6 +348,12 @@ impl Read for View<'_> {
         match self.rows {
             Source::Snapshot(rows) => rows.expect_rows(count),
             Source::Reader(reader) => reader.expect_rows(count),
+        }
+    }
+    fn cache(&self) -> Option<ContentCache> {
+        match self.rows {
+            Source::Snapshot(_) => self.resources.map(ContentCache::among),
+            Source::Reader(reader) => reader.cache(),
         }
     }
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>> {

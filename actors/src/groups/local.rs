@@ -21,7 +21,7 @@ use crate::shard::{Command, ReplyTo, RunCommand};
 use crate::trace::Tracer;
 use bytes::Bytes;
 use sdk::runtime::{Rows, Scope};
-use sdk::{Error, Time, View};
+use sdk::{Error, Resources, Time, View};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -41,6 +41,7 @@ pub(crate) struct LocalGroups {
     pub tracer: Arc<Tracer>,
     pub in_flight: Arc<InFlight>,
     pub holds: Holds,
+    resources: Resources,
     /// The cluster's key, from which entity ids and encryption keys are derived.
     pub key: [u8; 32],
     cluster: Arc<ClusterView>,
@@ -62,11 +63,25 @@ impl LocalGroups {
         key: [u8; 32],
         public_url: Arc<str>,
         format: ActiveFormat,
-        holds: Holds,
+        resources: Resources,
     ) -> LocalGroups {
+        let holds = Holds::clone(&resources.get_or_default::<Holds>());
         let stalled_at = cluster.groups().keys().map(|group| (*group, AtomicU64::new(0))).collect();
         let (pool, slow_reads, in_flight) = (cluster.env.cores().map(ReadPool::new), Arc::default(), Arc::default());
-        LocalGroups { clock, tracer, in_flight, holds, key, cluster, public_url, format, stalled_at, pool, slow_reads }
+        LocalGroups {
+            clock,
+            tracer,
+            in_flight,
+            holds,
+            resources,
+            key,
+            cluster,
+            public_url,
+            format,
+            stalled_at,
+            pool,
+            slow_reads,
+        }
     }
 
     /// Runs a command on the shard of `service` in `group`, which this node must lead.
@@ -142,7 +157,10 @@ impl LocalGroups {
                 key: self.key,
                 tables: service.tables.clone(),
             };
-            move |rows: &dyn Rows, now| run(&View::new(Scope { now, ..scope }, rows).with_format(format), &body)
+            let resources = self.resources.clone();
+            move |rows: &dyn Rows, now| {
+                run(&View::new(Scope { now, ..scope }, rows).with_format(format).with_cache_of(&resources), &body)
+            }
         };
         let result = self.read_pooled(group, call, until, Mode::Short, new_reader).await;
         span.end(result.as_ref().err());

@@ -129,8 +129,9 @@ impl Router {
         let hot = Arc::new(HotEntities::new(monotonic_now()));
         let node_services = Arc::new(LocalNodeServices::new(node.clone(), clock.clone(), format.clone()));
         let cluster = Arc::new(ClusterView::new(node.node, groups, meta, peers, env.clone(), clock.clone()));
-        let url = site.url().clone();
-        let local = Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, url, format, holds));
+        let (url, resources) = (site.url().clone(), node.resources.clone());
+        let local =
+            Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, url, format, resources));
         let scatter = Arc::new(Scatter { cluster: cluster.clone(), tracer });
         let parts = Arc::new(Parts {
             admission: Arc::default(),

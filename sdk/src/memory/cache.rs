@@ -1,13 +1,16 @@
-//! [`ContentCache`], a node's cache of content that it has served, such as thumbnails and the pages of sites.
+//! [`ContentCache`], a node's cache of what it has made from stored content, such as thumbnails and the pages of sites.
 //!
 //! An entry is keyed by the digest of the stored content that it was made from, so it never becomes wrong and nothing
 //! invalidates it. The cache knows nothing about permissions. For each request, a service must first make a
 //! linearizable query that returns the current digest and says whether the visitor may see the content.
+//!
+//! A query can also keep a copy of rows here, which it [refreshes](ContentCache::refresh) before each use.
 
 use super::{WorkMemory, lock};
 use crate::public::Served;
-use crate::{Cx, Result};
+use crate::{Cx, Resources, Result};
 use lru::LruCache;
+use std::any::{Any, type_name};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -30,7 +33,7 @@ struct Key {
 }
 
 struct Entry {
-    content: Arc<Served>,
+    content: Arc<dyn Any + Send + Sync>,
     bytes: u64,
     /// The value of [`State::sweeps`] when the entry was last used.
     last_used: u64,
@@ -76,7 +79,10 @@ impl ContentCache {
 
     /// Returns the cache of the node's memory pool or, if there is no pool, the one among the node's resources.
     pub fn of(cx: &Cx) -> ContentCache {
-        let resources = cx.node_context().resources();
+        ContentCache::among(&cx.node_context().resources())
+    }
+
+    pub(crate) fn among(resources: &Resources) -> ContentCache {
         match resources.get::<WorkMemory>() {
             Some(memory) => memory.pool().cache(),
             None => ContentCache::clone(&resources.get_or_default::<ContentCache>()),
@@ -113,9 +119,36 @@ impl ContentCache {
         let mut loaded = Box::pin(load()).await?;
         loaded.content.0.shrink_to_fit();
         let content = Arc::new(loaded);
-        let is_cached = lock(&self.0).insert(miss.key.clone(), content.clone());
+        let is_cached = lock(&self.0).insert_served(miss.key.clone(), content.clone());
         *slot = is_cached.then(|| content.clone());
         Ok(content)
+    }
+
+    /// Brings the copy of rows that `account` keeps under `name` up to date, and returns it. A copy that is not cached
+    /// starts as the default. `update` gets the copy and the bytes that it may use, and returns the bytes that it uses.
+    /// If that fails, the copy is dropped. Concurrent queries wait for each other, so that the rows are loaded once.
+    pub fn refresh<T: Default + Send + Sync + 'static>(
+        &self,
+        account: &Arc<str>,
+        name: String,
+        update: impl FnOnce(&mut Arc<T>, usize) -> Result<usize>,
+    ) -> Result<Arc<T>> {
+        let key = Key { account: account.clone(), digest: name, part: type_name::<T>().into() };
+        let (slot, bytes_max) = {
+            let mut state = lock(&self.0);
+            let slot: Arc<Mutex<Arc<T>>> = state.get(&key).unwrap_or_else(|| {
+                let empty = Arc::<Mutex<Arc<T>>>::default();
+                state.insert(key.clone(), empty.clone(), 0);
+                empty
+            });
+            (slot, (state.bytes_max / 4 * 3).min(state.room_bytes).saturating_sub(key.bytes()))
+        };
+        let mut kept = lock(&slot);
+        let mut copy = std::mem::take(&mut *kept);
+        let bytes = update(&mut copy, bytes_max as usize)?;
+        *kept = copy.clone();
+        lock(&self.0).insert(key, slot.clone(), bytes);
+        Ok(copy)
     }
 
     /// Evicts the entries that have not been used since the previous sweep. This is how the content of deleted files and
@@ -137,10 +170,8 @@ impl ContentCache {
 
     fn find(&self, key: Key) -> Result<Arc<Served>, Miss<'_>> {
         let mut state = lock(&self.0);
-        let sweeps = state.sweeps;
-        if let Some(entry) = state.entries.get_mut(&key) {
-            entry.last_used = sweeps;
-            return Ok(entry.content.clone());
+        if let Some(content) = state.get(&key) {
+            return Ok(content);
         }
         let (slot, requests) = state.loading.entry(key.clone()).or_insert_with(|| (Arc::new(Slot::new(None)), 0));
         *requests += 1;
@@ -148,19 +179,36 @@ impl ContentCache {
     }
 }
 
+impl Key {
+    /// Returns the memory that an entry needs besides its content.
+    fn bytes(&self) -> u64 {
+        (self.account.len() + self.digest.len() + self.part.len() + ENTRY_OVERHEAD_BYTES) as u64
+    }
+}
+
 impl State {
+    fn get<T: Send + Sync + 'static>(&mut self, key: &Key) -> Option<Arc<T>> {
+        let entry = self.entries.get_mut(key)?;
+        entry.last_used = self.sweeps;
+        entry.content.clone().downcast().ok()
+    }
+
     /// Adds an entry, unless it would displace more than a quarter of a full cache or the pool has no room for it.
     /// Returns whether it was added.
-    fn insert(&mut self, key: Key, content: Arc<Served>) -> bool {
-        let key_bytes = key.account.len() + key.digest.len() + key.part.len();
-        let bytes = (content.content.0.len() + key_bytes + ENTRY_OVERHEAD_BYTES) as u64;
-        if bytes > self.bytes_max / 4 || bytes > self.room_bytes {
-            return false;
+    fn insert_served(&mut self, key: Key, content: Arc<Served>) -> bool {
+        let content_bytes = content.content.0.len();
+        let fits = key.bytes() + content_bytes as u64 <= (self.bytes_max / 4).min(self.room_bytes);
+        if fits {
+            self.insert(key, content, content_bytes);
         }
+        fits
+    }
+
+    fn insert(&mut self, key: Key, content: Arc<dyn Any + Send + Sync>, content_bytes: usize) {
+        let bytes = key.bytes() + content_bytes as u64;
         let replaced = self.entries.put(key, Entry { content, bytes, last_used: self.sweeps });
         self.bytes = self.bytes + bytes - replaced.map_or(0, |entry| entry.bytes);
         self.evict_excess();
-        true
     }
 
     fn evict_excess(&mut self) {
@@ -242,6 +290,33 @@ mod tests {
         assert!(pool.used_bytes() + cache.used_bytes() <= pool.capacity());
         drop(work);
         assert!(loads(&cache, "a", CONTENT_BYTES) && !loads(&cache, "c", CONTENT_BYTES));
+    }
+
+    /// Adds 1 to a cached number that claims this many bytes.
+    fn count(cache: &ContentCache, account: &str, bytes: Result<usize>) -> Result<u32> {
+        let add = |number: &mut Arc<u32>, _| {
+            *Arc::make_mut(number) += 1;
+            bytes
+        };
+        cache.refresh(&account.into(), "n".into(), add).map(|number| *number)
+    }
+
+    #[test]
+    fn a_copy_belongs_to_one_account_and_is_dropped_if_its_update_fails() {
+        let cache = ContentCache::new(40_000);
+        assert_eq!(["a", "a", "b", "a"].map(|account| count(&cache, account, Ok(4)).unwrap()), [1, 2, 1, 3]);
+        assert!(count(&cache, "a", Err(no_memory())).is_err());
+        assert_eq!(count(&cache, "a", Ok(4)).unwrap(), 1);
+    }
+
+    #[test]
+    fn a_copy_gives_its_memory_to_work_that_needs_it() {
+        let pool = Pool::new(320_000);
+        let cache = pool.cache();
+        assert_eq!([(); 2].map(|()| count(&cache, "a", Ok(25_000)).unwrap()), [1, 2]);
+        let _work = pool.try_take(Claim::new("a", Kind::Computation), 305_000).unwrap();
+        let refreshed = cache.refresh(&"a".into(), "n".into(), |_: &mut Arc<u32>, bytes_max| Ok(bytes_max));
+        assert_eq!((*refreshed.unwrap(), cache.used_bytes()), (0, 15_000));
     }
 
     #[test]

@@ -130,7 +130,8 @@ impl Sandbox {
     /// Runs `look` with the view that a query of this entity would get, for tests that inspect rows.
     pub fn view<T>(&self, entity: &str, look: impl FnOnce(&View) -> T) -> T {
         let inner = self.lock();
-        look(&View::new(inner.scope(&self.account, &self.account, entity), &inner.rows).with_format(inner.format))
+        let view = View::new(inner.scope(&self.account, &self.account, entity), &inner.rows);
+        look(&view.with_format(inner.format).with_cache_of(&inner.resources))
     }
 
     /// Deletes expired rows, as a node does periodically. This must have no visible effect.
@@ -304,7 +305,9 @@ impl Inner {
                 let (reply, outgoing) = self.command(scope, &**run, body, seed, |_| {})?;
                 self.settle(account, endpoint, &entity, outgoing).map(|()| reply)
             }
-            Run::Query(run) => run(&View::new(scope, &self.rows).with_format(self.format), body),
+            Run::Query(run) => {
+                run(&View::new(scope, &self.rows).with_format(self.format).with_cache_of(&self.resources), body)
+            }
             Run::Gather { part, order, wanted, page, .. } => {
                 let wanted = wanted(body)?;
                 let scope = GatherScope {

@@ -111,6 +111,7 @@ pub fn register(service: Service) -> Service {
         .table(&vector::WAITING)
         .row(&vector::CENTRE)
         .table(&vector::CODES)
+        .row(&vector::PACKINGS)
         .table(&vector::UNPACKED)
         .row(&vector::models::PREFIXES)
         .row(&vector::models::REBUILD)

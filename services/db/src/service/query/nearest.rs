@@ -1,6 +1,6 @@
 //! Finds the records that match a query and whose vectors are nearest to a given one, in one snapshot.
 //!
-//! The candidates are taken in the order of their [bounds](crate::service::vector::codes), and each is scored exactly.
+//! The candidates are taken in the order of their [bounds](crate::service::vector::candidates), and each is scored exactly.
 //! The search ends when the page is full and the next bound lies below the page's worst score. A record that does not
 //! match never takes a place, so the page is full under any filter. If an index narrows the query, only the records
 //! that it lists are candidates.
@@ -13,18 +13,17 @@ use crate::service::query;
 use crate::service::record::stored::{RECORDS, place};
 use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::part::Part;
-use crate::service::vector::codes::Bound;
+use crate::service::vector::candidates::{Candidate, Candidates};
 use crate::service::vector::{State, VECTORS, blocks, values};
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
-use std::collections::BinaryHeap;
 
 /// The most vectors whose codes one search reads.
-pub const VECTORS_MAX: Limit<usize> = Limit { normal: 250_000, in_tests: 400 };
+pub const VECTORS_MAX: Limit<usize> = Limit { normal: 2_000_000, in_tests: 400 };
 /// The most records that an index may list for a search.
 const LISTED_MAX: Limit<usize> = Limit { normal: 10_000, in_tests: 40 };
-/// Reading one vector costs about as much as reading this many codes.
-const CODES_PER_VECTOR: usize = 256;
+/// Reading one vector costs about as much as passing over this many codes, of which most are cached.
+const CODES_PER_VECTOR: usize = 2048;
 /// The vectors, records and related records that one search may read.
 const BUDGET: Budget = Budget { rows: 200_000, bytes: 128 << 20 };
 
@@ -56,15 +55,15 @@ fn search(
 ) -> Result<Vec<(f64, i64)>> {
     let part = Part::load(rows)?;
     let query = find::narrowed(rows, &part, query, budget)?;
-    let mut candidates =
-        BinaryHeap::from(candidates(rows, state, find::positions(rows, &part, &query, LISTED_MAX.get())?, vector)?);
+    let listed = find::positions(rows, &part, &query, LISTED_MAX.get())?;
+    let mut candidates = candidates(rows, state, listed, vector, limit)?;
     let unit = values::unit(vector);
     let upgrades = upgrades::of(rows)?;
     Relations::within(rows, budget, |relations| {
         let mut page: Vec<(f64, i64)> = vec![];
-        while let Some((bound, position)) = candidates.pop() {
+        while let Some(Candidate { bound, position }) = candidates.next(rows)? {
             let worst = page.get(limit - 1).map(|(score, _)| *score);
-            if worst.is_some_and(|worst| bound.is_below(worst)) {
+            if worst.is_some_and(|worst| f64::from(bound) < worst) {
                 break;
             }
             // The test that rejects more candidates comes first: the query until the page is full, and then the score.
@@ -85,19 +84,25 @@ fn search(
     })
 }
 
-fn candidates(rows: &impl Read, state: &State, listed: Option<Vec<i64>>, vector: &[f32]) -> Result<Vec<(Bound, i64)>> {
+fn candidates(
+    rows: &impl Read,
+    state: &State,
+    listed: Option<Vec<i64>>,
+    vector: &[f32],
+    limit: usize,
+) -> Result<Candidates> {
     let count = state.count as usize;
     let is_large = count > VECTORS_MAX.get();
     match listed {
         Some(listed) if is_large || listed.len() <= blocks::EXACT_MAX.get().max(count / CODES_PER_VECTOR) => {
-            Ok(listed.into_iter().map(|position| (Bound::UNKNOWN, position)).collect())
+            Ok(Candidates::exact(listed))
         }
         None if is_large => Err(TOO_MANY_VECTORS.because(format!(
             "the table has more than {} vectors, so an index must narrow the search to {} records",
             VECTORS_MAX.get(),
             LISTED_MAX.get()
         ))),
-        listed => blocks::bounds(rows, state, vector, listed.as_deref()),
+        listed => Candidates::near(rows, state, vector, listed, limit),
     }
 }
 

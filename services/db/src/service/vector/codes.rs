@@ -18,27 +18,6 @@ use super::values;
 
 const HEADER_BYTES: usize = 20;
 const WORD_BITS: usize = 64;
-/// A query's residual is rounded to this many bits for each dimension.
-const PLANES: usize = 4;
-/// A bound lies this many standard deviations above the estimate. A larger number misses less, and reads more vectors.
-const DEVIATIONS: f32 = 2.0;
-/// A bound is a cosine in millionths.
-const BOUND_UNIT: f32 = 1e6;
-/// This covers the rounding of 32-bit floats.
-const BOUND_MARGIN: i32 = 10;
-
-/// A value that a record's cosine is unlikely to exceed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Bound(i32);
-
-impl Bound {
-    /// The bound of a vector that has no code.
-    pub const UNKNOWN: Bound = Bound(i32::MAX);
-
-    pub fn is_below(self, cosine: f64) -> bool {
-        f64::from(self.0) < cosine * f64::from(BOUND_UNIT)
-    }
-}
 
 /// Returns the direction of a vector after the rotation. It is padded to a multiple of 64 dimensions.
 pub fn rotated(vector: &[f32]) -> Vec<f32> {
@@ -71,16 +50,16 @@ fn hadamard(block: &mut [f32]) {
     }
 }
 
-fn product(left: &[f32], right: &[f32]) -> f32 {
+pub fn product(left: &[f32], right: &[f32]) -> f32 {
     left.iter().zip(right).map(|(left, right)| left * right).sum()
 }
 
-fn residual(rotated: &[f32], centre: &[f32]) -> Vec<f32> {
+pub fn residual(rotated: &[f32], centre: &[f32]) -> Vec<f32> {
     rotated.iter().zip(centre).map(|(number, middle)| number - middle).collect()
 }
 
-fn word<T>(items: &[T], is_set: impl Fn(&T) -> bool) -> u64 {
-    items.iter().enumerate().map(|(at, item)| u64::from(is_set(item)) << at).sum()
+fn word_of_signs(numbers: &[f32]) -> u64 {
+    numbers.iter().enumerate().map(|(at, number)| u64::from(*number > 0.0) << at).sum()
 }
 
 pub fn encode(position: i64, vector: &[f32], centre: &[f32]) -> Vec<u8> {
@@ -90,7 +69,7 @@ pub fn encode(position: i64, vector: &[f32], centre: &[f32]) -> Vec<u8> {
     let spread = (scale * scale - squares / residual.len() as f32).max(0.0).sqrt();
     let mut code = position.to_le_bytes().to_vec();
     code.extend([product(centre, &residual), scale, spread].into_iter().flat_map(f32::to_le_bytes));
-    code.extend(residual.chunks(WORD_BITS).flat_map(|block| word(block, |number| *number > 0.0).to_le_bytes()));
+    code.extend(residual.chunks(WORD_BITS).flat_map(|block| word_of_signs(block).to_le_bytes()));
     code
 }
 
@@ -99,88 +78,15 @@ pub fn length(centre: &[f32]) -> usize {
     HEADER_BYTES + centre.len() / 8
 }
 
-#[inline(always)]
 pub fn position(code: &[u8]) -> i64 {
     i64::from_le_bytes(*code.first_chunk().expect("a code begins with a position"))
 }
 
-/// The vector of a search, prepared for comparisons with codes.
-pub struct Estimator {
-    /// The product of the vector and the centre.
-    base: f32,
-    /// The length of its residual.
-    length: f32,
-    /// Each dimension of the residual is rounded to `low + step * level`. These are the bits of the levels.
-    planes: Vec<[u64; PLANES]>,
-    low: f32,
-    step: f32,
-    /// The sum of the rounded dimensions.
-    total: f32,
-    /// The length of what the rounding has lost.
-    rounding: f32,
+/// Returns the `offset`, the `scale` and the `spread` of a code.
+pub fn numbers(code: &[u8]) -> [f32; 3] {
+    std::array::from_fn(|at| f32::from_le_bytes(code.as_chunks().0[2 + at]))
 }
 
-impl Estimator {
-    pub fn new(vector: &[f32], centre: &[f32]) -> Estimator {
-        let rotated = rotated(vector);
-        let residual = residual(&rotated, centre);
-        let low = residual.iter().copied().fold(f32::INFINITY, f32::min);
-        let high = residual.iter().copied().fold(low, f32::max);
-        let step = ((high - low) / ((1 << PLANES) - 1) as f32).max(f32::MIN_POSITIVE);
-        let levels: Vec<u8> = residual.iter().map(|number| ((number - low) / step).round() as u8).collect();
-        let rounded: Vec<f32> = levels.iter().map(|level| low + step * f32::from(*level)).collect();
-        let lost = self::residual(&residual, &rounded);
-        let planes = |block: &[u8]| std::array::from_fn(|plane| word(block, |level| (level >> plane) & 1 == 1));
-        Estimator {
-            base: product(&rotated, centre),
-            length: product(&residual, &residual).sqrt(),
-            planes: levels.chunks(WORD_BITS).map(planes).collect(),
-            low,
-            step,
-            total: rounded.iter().sum(),
-            rounding: product(&lost, &lost).sqrt(),
-        }
-    }
-
-    /// Adds the bound and the position of each code in `block`, with the best instructions that the processor has.
-    #[cfg_attr(target_arch = "x86_64", allow(unsafe_code))]
-    pub fn add_bounds(&self, block: &[u8], bounds: &mut Vec<(Bound, i64)>) {
-        #[cfg(target_arch = "x86_64")]
-        if is_x86_feature_detected!("avx2") && is_x86_feature_detected!("popcnt") {
-            // SAFETY: The processor has both features that the function enables.
-            return unsafe { self.add_bounds_with_avx2(block, bounds) };
-        }
-        self.add_bounds_portably(block, bounds);
-    }
-
-    #[cfg(target_arch = "x86_64")]
-    #[target_feature(enable = "avx2,popcnt")]
-    fn add_bounds_with_avx2(&self, block: &[u8], bounds: &mut Vec<(Bound, i64)>) {
-        self.add_bounds_portably(block, bounds);
-    }
-
-    /// This is inlined, so that each caller compiles it with its own instructions.
-    #[inline(always)]
-    fn add_bounds_portably(&self, block: &[u8], bounds: &mut Vec<(Bound, i64)>) {
-        for code in block.chunks_exact(HEADER_BYTES + 8 * self.planes.len()) {
-            let (header, signs) = code.split_at(HEADER_BYTES);
-            let mut ones = 0_u32;
-            let mut levels = 0_u32;
-            for (signs, planes) in signs.as_chunks().0.iter().zip(&self.planes) {
-                let signs = u64::from_le_bytes(*signs);
-                ones = ones.wrapping_add(signs.count_ones());
-                for (plane, bits) in planes.iter().enumerate() {
-                    levels = levels.wrapping_add((signs & bits).count_ones() << plane);
-                }
-            }
-            let numbers = header.as_chunks().0;
-            let offset = f32::from_le_bytes(numbers[2]);
-            let scale = f32::from_le_bytes(numbers[3]);
-            let spread = f32::from_le_bytes(numbers[4]);
-            let signed_sum = 2.0 * (self.low * ones as f32 + self.step * levels as f32) - self.total;
-            let deviation = ((self.length * spread).powi(2) + (self.rounding * scale).powi(2)).sqrt();
-            let bound = self.base + offset + scale * signed_sum + DEVIATIONS * deviation;
-            bounds.push((Bound(((bound * BOUND_UNIT) as i32).saturating_add(BOUND_MARGIN)), position(code)));
-        }
-    }
+pub fn signs(code: &[u8]) -> &[u8] {
+    &code[HEADER_BYTES..]
 }

@@ -3,10 +3,13 @@
 //! A vector is stored beside its record, under the record's *position*, which is its `created` version. It is either
 //! *given*, by the write of a field, or *embedded*, by a model from the text of a field. A given vector is the only
 //! copy of that field. A long text has a vector for each of its [`parts`], and its best one counts. A search chooses its
-//! candidates by their [`codes`], which are stored in [`blocks`].
+//! [`candidates`] by their [`codes`], which are stored in [`blocks`] and [`cached`] in memory.
 
 pub mod blocks;
+pub mod cached;
+pub mod candidates;
 pub mod codes;
+pub mod estimates;
 pub mod models;
 pub mod parts;
 pub mod values;
@@ -28,6 +31,8 @@ pub static REFUSED: Index<Waiting, u32> =
 pub static CENTRE: Row<Bytes> = Row::new("vector_centre");
 /// The blocks of codes, in the order of positions. No code in a block has a lower position than the block's key.
 pub static CODES: Table<i64, Bytes> = Table::new("vector_codes");
+/// The latest changes of [`CODES`]. Codes that have not changed since format 7 have no such row.
+pub static PACKINGS: Row<blocks::Packings> = Row::new("vector_packings");
 /// The positions whose code is missing or outdated.
 pub static UNPACKED: Table<i64, ()> = Table::new("vectors_unpacked");
 
@@ -161,6 +166,7 @@ impl State {
         tx.delete_table(&CODES);
         tx.delete_table(&UNPACKED);
         (self.count, self.has_centre) = (0, false);
+        tx.delete(&PACKINGS)?;
         tx.delete(&CENTRE)
     }
 

@@ -1,9 +1,14 @@
 //! Compares searches with an exact scan, over random writes and for vectors of several shapes.
 
-use super::vectors::near;
+use super::vectors::{near, pass_seconds, status};
 use super::*;
+use sdk::Read;
+use sdk::memory::ContentCache;
+use service_db::internals::vector::candidates::Candidates;
+use service_db::internals::vector::estimates::{Block, Estimator, LANES, Levels};
 use service_db::internals::vector::{self, codes, values};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 type Shape = fn(usize, f32) -> f32;
 
@@ -80,7 +85,7 @@ fn a_page_is_full_current_and_visible_whatever_has_been_written() {
             let page = near(&sandbox, user, json!({"near": wanted, "query": query, "limit": limit})).unwrap();
             assert_eq!(page.records.len(), limit.min(scores.len()), "seed {seed}, round {round}");
             assert!(page.scores.is_sorted_by(|a, b| a >= b));
-            let mut ids = std::collections::BTreeSet::new();
+            let mut ids = BTreeSet::new();
             for (record, score) in page.records.iter().zip(&page.scores) {
                 let id = record.0["id"].as_str().unwrap();
                 assert!(ids.insert(id) && (scores[id] - score).abs() < 1e-5, "seed {seed}, round {round}");
@@ -107,18 +112,90 @@ fn bounds_hold_and_exclude_most_vectors_of_any_shape() {
         let first: Vec<_> = all[..50].iter().map(|vector| codes::rotated(vector)).collect();
         let centre: Vec<f32> = (0..first[0].len()).map(|at| first.iter().map(|it| it[at] / 50.0).sum()).collect();
         let block: Vec<u8> = (0..).zip(&all).flat_map(|(at, vector)| codes::encode(at, vector, &centre)).collect();
+        let block = Block::new(&block, &centre);
         let (mut exceeded, mut read) = (0, 0);
         for _ in 0..10 {
-            let (wanted, mut bounds) = (random.vector(dimensions, shape), vec![]);
-            codes::Estimator::new(&wanted, &centre).add_bounds(&block, &mut bounds);
+            let wanted = random.vector(dimensions, shape);
+            let estimator = Estimator::new(&wanted, &centre);
+            let groups = (0..all.len().div_ceil(LANES)).flat_map(|group| estimator.bounds(&block, group));
+            let bounds: Vec<f64> = groups.take(all.len()).map(f64::from).collect();
             let unit = values::unit(&wanted);
             let scores: Vec<f64> = all.iter().map(|vector| values::cosine(&unit, &values::to_bytes(vector))).collect();
             let best = scores.iter().copied().fold(-1.0, f64::max);
-            exceeded += bounds.iter().zip(&scores).filter(|((bound, _), score)| bound.is_below(**score)).count();
-            read += bounds.iter().filter(|(bound, _)| !bound.is_below(best)).count();
+            exceeded += bounds.iter().zip(&scores).filter(|(bound, score)| bound < score).count();
+            read += bounds.iter().filter(|bound| **bound >= best).count();
         }
         assert!(exceeded < 150 && read < 1000, "{name}: of 3000 bounds, {exceeded} are too low and {read} are read");
     }
+}
+
+#[test]
+fn every_processor_adds_up_the_levels_that_the_signs_select() {
+    let mut random = Random(2);
+    for (dimensions, is_highest) in [(64, false), (384, false), (4096, false), (4096, true)] {
+        let mut next = |end: u64| if is_highest { end - 1 } else { random.below(end) } as u8;
+        let levels: Vec<u8> = (0..dimensions).map(|_| next(16)).collect();
+        let signs: Vec<[u8; LANES]> = (0..dimensions / 8).map(|_| std::array::from_fn(|_| next(256))).collect();
+        let expected: [u16; LANES] = std::array::from_fn(|lane| {
+            let selected = (0..dimensions).filter(|at| (signs[at / 8][lane] >> (at % 8)) & 1 == 1);
+            selected.map(|at| u16::from(levels[at])).sum()
+        });
+        let levels = Levels::new(&levels);
+        assert_eq!((levels.sums(&signs), levels.portable_sums(&signs)), (expected, expected));
+    }
+}
+
+/// Returns the bound and the position of every candidate, in their order.
+fn candidates(sandbox: &Sandbox, wanted: &[f32], listed: Option<Vec<i64>>, limit: usize) -> Vec<(f32, i64)> {
+    sandbox.view("app/", |view| {
+        let section = view.read_section("t");
+        let state = section.get_or_default(&vector::STATE).unwrap();
+        let mut candidates = Candidates::near(&section, &state, wanted, listed, limit).unwrap();
+        std::iter::from_fn(|| candidates.next(&section).unwrap()).map(|it| (it.bound, it.position)).collect()
+    })
+}
+
+#[test]
+fn candidates_are_the_same_whether_all_some_or_none_of_the_codes_are_cached() {
+    let mut random = Random(3);
+    let declared = json!({"t": {"vector": {"field": "v", "dimensions": 12}}});
+    let sandbox = with_tables(declared.clone());
+    let caches = [0, 6000, 1 << 20].map(|bytes| Arc::new(ContentCache::new(bytes)));
+    for round in 0..400 {
+        let id = random.below(120).to_string();
+        match random.below(10) {
+            // The vectors move into their records and out again, and get another centre.
+            _ if round == 240 => {
+                for tables in [json!({"t": {}}), declared.clone()] {
+                    set_schema(&sandbox, json!({"tables": tables})).unwrap();
+                    pass_seconds(&sandbox, 10);
+                }
+            }
+            0 => write(&sandbox, [delete("t", &id)]),
+            1..4 => sandbox.advance(vector::DELAY),
+            _ => {
+                let record = json!({"v": random.vector(12, |_, number| number)});
+                write(&sandbox, [json!({"op": "upsert", "table": "t", "id": id, "record": record})]);
+            }
+        }
+        // Some gaps are longer than the list of changed blocks.
+        if round % 50 < 25 {
+            continue;
+        }
+        let wanted = random.vector(12, |_, number| number);
+        let [none, some, all] = caches.each_ref().map(|cache| {
+            sandbox.provide(cache.clone());
+            candidates(&sandbox, &wanted, None, 1)
+        });
+        assert_eq!((&some, &all), (&none, &none), "round {round}");
+        assert_eq!(all, candidates(&sandbox, &wanted, None, 1000), "round {round}: one pass keeps all");
+        assert!(all.is_sorted_by(|one, other| one.0 >= other.0) && all.len() >= status(&sandbox).count as usize);
+        let chosen: Vec<_> = all.into_iter().filter(|_| random.below(4) == 0).collect();
+        let listed: BTreeSet<i64> = chosen.iter().map(|(_, position)| *position).collect();
+        assert_eq!(candidates(&sandbox, &wanted, Some(Vec::from_iter(listed)), 1), chosen, "round {round}");
+    }
+    let [none, some, all] = caches.map(|cache| cache.used_bytes());
+    assert!(none == 0 && some > 3000 && all > some, "{none}, {some} and {all} bytes are cached");
 }
 
 /// Stored codes would become meaningless if the rotation or the layout changed.
