@@ -1,6 +1,5 @@
 //! `commons db export TABLE [FILE]` writes a table's records, in the order of their creation.
 
-use super::file::csv::{COLUMNS_MAX, needs_guard};
 use super::file::{FileFormat, Record};
 use super::vectors;
 use clap::Args;
@@ -12,6 +11,7 @@ use node_command::output::Format;
 use node_push::document::Document;
 use node_push::model::database::Table;
 use serde_json::{Value, json};
+use service_support_common::csv::{COLUMNS_MAX, needs_guard};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};

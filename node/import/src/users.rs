@@ -135,7 +135,7 @@ fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>, tally: &mut Tal
             }
             _ => match name.strip_prefix("profile.") {
                 Some(entry) => profile.extend([(entry.into(), value)]),
-                None if unused.len() < super::file::csv::COLUMNS_MAX => unused.extend([name]),
+                None if unused.len() < service_support_common::csv::COLUMNS_MAX => unused.extend([name]),
                 None => {}
             },
         }

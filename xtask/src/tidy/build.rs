@@ -7,7 +7,7 @@ use anyhow::Result;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-const FIRST_STAGE_CRATES_MAX: usize = 394;
+const FIRST_STAGE_CRATES_MAX: usize = 392;
 const TEST_PROGRAMS_MAX: usize = 43;
 
 /// Unlike the other rules, this one asks cargo.

@@ -1,17 +1,11 @@
-//! Splits a CSV file into rows, and finds its delimiter and header.
-//!
-//! The `csv` crate accepts every input, so a quote that is never closed would silently swallow the rest of the file.
+//! Reads the rows of a CSV file, and finds its delimiter and header.
 
 use super::fields::Kind;
-use super::text::{ROW_BYTES_MAX, Text};
+use super::text::{Text, unreadable};
+use service_support_common::csv::{self, COLUMNS_MAX, DELIMITERS, Problem};
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
 /// The header is looked for among this many rows.
 pub const HEAD_ROWS: usize = 20;
-pub const COLUMNS_MAX: usize = 1000;
-/// A spreadsheet runs a cell that begins with one of these as a formula, so an export puts an apostrophe before it. The
-/// apostrophe is in the list too, so that an import can tell that guard from an apostrophe in the text.
-const GUARDED: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\''];
 
 #[derive(Default)]
 pub struct Cell {
@@ -25,6 +19,15 @@ pub struct Cell {
     pub kind: Option<Kind>,
     /// Why a workbook's cell has no value.
     pub problem: Option<String>,
+}
+
+impl Cell {
+    fn new(written: &str, is_quoted: bool) -> Cell {
+        let trimmed = if is_quoted { written } else { written.trim() };
+        let text = csv::unguarded(trimmed).unwrap_or(trimmed);
+        let literal = (text.len() != written.len()).then(|| written.into());
+        Cell { text: text.into(), literal, is_quoted, ..Cell::default() }
+    }
 }
 
 pub struct Row {
@@ -45,81 +48,15 @@ impl Row {
     }
 }
 
-pub fn needs_guard(text: &str) -> bool {
-    text.starts_with(GUARDED) || text.trim_start().starts_with(GUARDED)
-}
-
-/// Reads the next row that is not blank. It keeps only one cell more than [`COLUMNS_MAX`].
-pub fn row(text: &mut Text, delimiter: u8) -> Result<Option<Row>, String> {
-    while text.peek()?.is_some() {
-        let (mut row, mut room) = (Row { line: text.line, cells: vec![] }, ROW_BYTES_MAX);
-        loop {
-            let (cell, end) = cell(text, delimiter, &mut room)?;
-            if row.cells.len() <= COLUMNS_MAX {
-                row.cells.push(cell);
-            }
-            if end != Some(delimiter) {
-                break;
-            }
-        }
-        if row.filled().next().is_some() || row.cells.len() > COLUMNS_MAX {
-            return Ok(Some(row));
-        }
-    }
-    Ok(None)
-}
-
 pub fn rows(text: &mut Text, delimiter: u8) -> impl Iterator<Item = Result<Row, String>> {
-    std::iter::from_fn(move || row(text, delimiter).transpose())
-}
-
-/// Reads a cell and the byte that ends it.
-fn cell(text: &mut Text, delimiter: u8, room: &mut usize) -> Result<(Cell, Option<u8>), String> {
-    let (line, mut bytes) = (text.line, vec![]);
-    let never_closed = || format!("line {line}: a quote is never closed");
-    while text.peek()? == Some(b' ') && bytes.len() <= *room {
-        bytes.extend(text.take()?);
-    }
-    let mut quoted = None;
-    if text.peek()? == Some(b'"') {
-        text.take()?;
-        bytes.clear();
-        loop {
-            let byte = text.take()?.filter(|_| bytes.len() < *room).ok_or_else(never_closed)?;
-            if byte == b'"' {
-                if text.peek()? != Some(b'"') {
-                    break;
-                }
-                text.take()?;
-            }
-            bytes.push(byte);
+    csv::Reader::new(text.rest(), delimiter).map(|row| match row {
+        Ok(row) => {
+            let cells = (0..row.width()).map(|column| Cell::new(row.cell(column), row.is_quoted(column)));
+            Ok(Row { line: row.line, cells: cells.collect() })
         }
-        quoted = Some((bytes.len(), text.line));
-    }
-    let end = loop {
-        match text.take()? {
-            Some(byte) if byte != delimiter && byte != b'\n' && byte != b'\r' => bytes.push(byte),
-            end => break end,
-        }
-        if bytes.len() > *room {
-            return Err(format!("line {line}: the row is longer than {} MiB", ROW_BYTES_MAX >> 20));
-        }
-    };
-    *room = room.saturating_sub(bytes.len());
-    let whole = String::from_utf8(bytes).map_err(|why| why.to_string())?;
-    let mut content = match quoted {
-        None => whole.trim().to_string(),
-        Some((length, _)) if whole[length..].trim().is_empty() => whole[..length].to_string(),
-        Some((_, last_line)) if last_line > line => return Err(never_closed()),
-        // A cell such as `"Bud" Smith` starts with a quote, but is not a quoted cell.
-        Some((length, _)) => format!("\"{}\"{}", &whole[..length], whole[length..].trim_end()),
-    };
-    let mut literal = (quoted.is_none() && whole.len() != content.len()).then_some(whole);
-    if content.strip_prefix('\'').is_some_and(needs_guard) {
-        literal.get_or_insert_with(|| content.clone());
-        content.remove(0);
-    }
-    Ok((Cell { text: content, literal, is_quoted: quoted.is_some(), ..Cell::default() }, end))
+        Err(csv::Error { line, problem: Problem::Unreadable(why) }) => Err(unreadable(line, &why)),
+        Err(error) => Err(error.to_string()),
+    })
 }
 
 /// The row that names the columns.
@@ -167,12 +104,12 @@ pub fn header(
     let (mut best, mut first_error) = (None::<((bool, Fit), u8, Header)>, None);
     for delimiter in DELIMITERS {
         let (mut text, mut rows) = (open()?, vec![]);
-        while rows.len() < HEAD_ROWS {
-            match row(&mut text, delimiter) {
-                Ok(Some(row)) => rows.push(row),
+        for row in self::rows(&mut text, delimiter).take(HEAD_ROWS) {
+            match row {
+                Ok(row) => rows.push(row),
                 // A file that is broken under the chosen delimiter is refused when it is read as a whole.
-                end => {
-                    first_error = first_error.or(end.err());
+                Err(error) => {
+                    first_error.get_or_insert(error);
                     break;
                 }
             }

@@ -1,8 +1,9 @@
 //! Splits a JSON array, or a sequence of JSON objects, into its items, with only one item in memory at a time.
 
 use super::dumps::TO_ROWS;
-use super::text::{ROW_BYTES_MAX, Text};
+use super::text::Text;
 use serde_json::{Map, Value};
+use service_support_common::csv::ROW_BYTES_MAX;
 
 /// A JSON object, with the digits of the numbers that it holds as doubles.
 pub struct Object {

@@ -3,11 +3,8 @@
 use charset::{Encoding, Reader};
 use indicatif::{ProgressBar, ProgressBarIter};
 use std::fs::File;
-use std::io::{BufRead, ErrorKind, Read};
+use std::io::{self, BufRead, ErrorKind, Read};
 use std::path::Path;
-
-/// A row is refused at this size, so that a quote or a bracket that is never closed cannot fill the memory.
-pub const ROW_BYTES_MAX: usize = 4 << 20;
 
 pub struct Text {
     reader: Reader<ProgressBarIter<File>>,
@@ -36,14 +33,13 @@ impl Text {
         self.reader.encoding()
     }
 
+    /// Returns the text that has not been read. Its lines are not counted.
+    pub fn rest(&mut self) -> impl BufRead {
+        &mut self.reader
+    }
+
     pub fn peek(&mut self) -> Result<Option<u8>, String> {
-        match self.reader.fill_buf() {
-            Ok(text) => Ok(text.first().copied()),
-            Err(why) if why.kind() == ErrorKind::InvalidData => {
-                Err(format!("line {}: {why}: save the file as UTF-8, or pass its --encoding", self.line))
-            }
-            Err(why) => Err(why.to_string()),
-        }
+        self.reader.fill_buf().map(|text| text.first().copied()).map_err(|why| unreadable(self.line, &why))
     }
 
     /// Returns the next byte, and moves past it.
@@ -63,5 +59,12 @@ impl Text {
             self.take()?;
         }
         self.peek()
+    }
+}
+
+pub fn unreadable(line: u64, why: &io::Error) -> String {
+    match why.kind() {
+        ErrorKind::InvalidData => format!("line {line}: {why}: save the file as UTF-8, or pass its --encoding"),
+        _ => why.to_string(),
     }
 }

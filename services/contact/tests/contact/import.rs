@@ -177,7 +177,7 @@ fn a_file_that_cannot_be_read_is_refused_with_the_cause() {
     let on = Sandbox::new(service());
     for (request, cause) in [
         (request("Ann,ann@example.org"), "header row"),
-        (request("name,note\nA,1\n\"B,2\nC,\"3\""), "a quote is never closed (line 3)"),
+        (request("name,note\nA,1\n\"B,2\nC,\"3\""), "line 3: a quote is never closed"),
         (request("PK\u{3}\u{4}"), "Excel workbook"),
         // These are an uploaded workbook, and an uploaded CSV file with a NUL.
         (request("UEsDBBQAAAA="), "Excel workbook"),

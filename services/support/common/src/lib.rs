@@ -3,6 +3,7 @@
 //! Modules with heavy dependencies need the feature `implementation`.
 
 pub mod changes;
+pub mod csv;
 pub mod day;
 #[cfg(feature = "implementation")]
 pub mod embedded;

@@ -2,7 +2,8 @@
 
 use charset::Reader;
 use serde::de::DeserializeOwned;
-use std::io::{BufRead, Cursor, Read};
+use service_support_common::csv;
+use std::io::{BufRead, BufReader, Cursor, Read};
 
 /// Reads one file, given its path and content.
 pub type Visit<'a> = &'a mut dyn FnMut(&str, &mut dyn Read) -> Result<(), String>;
@@ -34,13 +35,10 @@ pub fn json<T: DeserializeOwned>(file: &mut dyn Read) -> Result<T, String> {
     serde_json::from_reader(Reader::new(file, None)).map_err(|why| why.to_string())
 }
 
-/// The rows of a CSV file. It may be separated by commas, semicolons or tabs.
+/// The rows of a CSV file. Its delimiter is the one that its header has most often.
 pub struct Rows<'a> {
-    reader: csv::Reader<Box<dyn Read + 'a>>,
-    row: csv::StringRecord,
-    /// The lines before the first row.
-    skipped: u64,
-    is_crlf: bool,
+    reader: csv::Reader<Box<dyn BufRead + 'a>>,
+    row: csv::Row,
 }
 
 impl<'a> Rows<'a> {
@@ -55,46 +53,39 @@ impl<'a> Rows<'a> {
             skipped += 1;
         }
         let count = |delimiter: &u8| first.iter().filter(|byte| *byte == delimiter).count();
-        let delimiter = [b'\t', b';', b','].into_iter().max_by_key(count).unwrap_or(b',');
-        let is_crlf = first.ends_with(b"\r\n");
-        let content: Box<dyn Read> = Box::new(Cursor::new(first).chain(file));
-        let reader =
-            csv::ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(content);
-        Ok(Rows { reader, row: csv::StringRecord::new(), skipped, is_crlf })
+        let delimiter = csv::DELIMITERS.into_iter().rev().max_by_key(count).unwrap_or(b',');
+        let empty_lines = BufReader::new(std::io::repeat(b'\n').take(skipped));
+        let content: Box<dyn BufRead> = Box::new(empty_lines.chain(Cursor::new(first)).chain(file));
+        Ok(Rows { reader: csv::Reader::new(content, delimiter), row: csv::Row::default() })
     }
 
     /// Moves to the next row that is not blank, and returns whether there is one.
     pub fn advance(&mut self) -> Result<bool, String> {
-        while self.reader.read_record(&mut self.row).map_err(|why| why.to_string())? {
-            if self.row.iter().any(|cell| !cell.trim_ascii().is_empty()) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        let Some(row) = self.reader.next() else { return Ok(false) };
+        self.row = row.map_err(|why| why.to_string())?;
+        Ok(true)
     }
 
     /// Returns the current row as column names, in lower case and with only their letters and digits.
     pub fn names(&self) -> Vec<String> {
         let name =
             |column| self.cell(Some(column)).to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
-        (0..self.row.len()).map(name).collect()
+        (0..self.row.width()).map(name).collect()
     }
 
     /// Returns the trimmed text of a cell, which is empty if there is no such column.
     pub fn cell(&self, column: Option<usize>) -> &str {
-        column.and_then(|column| self.row.get(column)).unwrap_or_default().trim()
+        column.map_or("", |column| self.row.cell(column)).trim()
     }
 
     /// Returns the current row's cells.
     pub(crate) fn cells(&self) -> impl Iterator<Item = &str> {
-        self.row.iter()
+        self.row.cells()
     }
 
     /// Returns the position of the current row, such as `line 3`.
     pub fn line(&self) -> String {
-        // With CRLF line endings, the CSV reader ends a row at the CR and reports the next row one line too early.
-        let line = |start: &csv::Position| start.line() + u64::from(self.is_crlf && start.record() > 0);
-        format!("line {}", self.skipped + self.row.position().map_or(1, line))
+        format!("line {}", self.row.line.max(1))
     }
 
     /// Returns an error message that names the current line.

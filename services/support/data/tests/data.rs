@@ -144,3 +144,10 @@ fn csv_files_are_read_with_common_separators_and_encodings() {
         assert!(!rows.advance().unwrap());
     }
 }
+
+#[test]
+fn a_quote_that_is_never_closed_refuses_the_file() {
+    let mut file = &b"sep=;\r\npostcode;town\r\nA1;\"Bath\r\nA2;York\r\n"[..];
+    let mut rows = Rows::new(&mut file).unwrap();
+    assert_eq!([rows.advance(), rows.advance()], [Ok(true), Err("line 3: a quote is never closed".into())]);
+}

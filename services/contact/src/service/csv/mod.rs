@@ -5,18 +5,13 @@
 
 mod columns;
 mod reader;
-mod rows;
 
 pub use reader::{has_header, read};
 
 use super::commands::FIELDS;
 use super::fields::{escape, values};
 use crate::api::ContactInfo;
-
-/// A spreadsheet runs a cell that begins with one of these characters as a formula, so the export guards the cell with
-/// a leading apostrophe. The apostrophe is in the list too, so that the import can distinguish a guard from an
-/// apostrophe in the text.
-const GUARDED: [char; 7] = ['=', '+', '-', '@', '\t', '\r', '\''];
+use service_support_common::csv::needs_guard;
 
 fn is_list(field: &str) -> bool {
     !matches!(field, "name" | "birthday" | "note")
@@ -35,8 +30,7 @@ fn write_cell(contact: &ContactInfo, field: &str) -> String {
         _ => format!("{}: {}", part(label), part(value)),
     };
     let cell = values(contact, field).into_iter().map(line).collect::<Vec<_>>().join("\n");
-    let cell = if cell.starts_with(GUARDED) { format!("'{cell}") } else { cell };
-    // Cells are quoted here because the `csv` crate does not quote semicolons. Some spreadsheets split a cell at a
-    // semicolon, and could run the text after it as a formula.
+    let cell = if needs_guard(&cell) { format!("'{cell}") } else { cell };
+    // Some spreadsheets split a cell at a semicolon, and could run the text after it as a formula.
     if cell.contains([',', ';', '"', '\r', '\n']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell }
 }

@@ -1,19 +1,15 @@
 //! Reading CSV files: finding the delimiter and the header row, and turning each row into a contact.
 
-use super::GUARDED;
 use super::columns::{Column, Meaning, columns};
-use super::rows::{check_quotes, rows};
 use crate::service::book::{Book, Draft, NamePart, has_all_words};
 use crate::service::commands::FIELDS;
 use crate::service::fields::{ENTRIES_READ_MAX, join_filled, unescape};
-use ::csv::StringRecord;
+use service_support_common::csv::{COLUMNS_MAX, DELIMITERS, Reader, Row, unguarded};
 use std::collections::BTreeMap;
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
 /// The header row is looked for among this many rows and bytes at the start of the file.
 const HEAD_ROWS: usize = 20;
 const HEAD_BYTES: usize = 32 << 10;
-const COLUMNS_MAX: usize = 1000;
 /// Google puts this between several values in one cell.
 const GOOGLE_SEPARATOR: &str = ":::";
 /// What Outlook writes into columns that nobody has filled in.
@@ -42,11 +38,11 @@ fn find_header(text: &str) -> Option<(u8, u32)> {
     let head = &text[..text.floor_char_boundary(HEAD_BYTES)];
     let mut best = None;
     for delimiter in DELIMITERS {
-        for (line, row) in rows(head, delimiter).take(HEAD_ROWS).flatten() {
+        for row in Reader::new(head.as_bytes(), delimiter).take(HEAD_ROWS).flatten() {
+            let line = row.line as u32;
             // A cell that contains a tab or an @ is not a heading. It is either data, or several headings with a
             // different delimiter.
-            let headings =
-                row.iter().take(COLUMNS_MAX).filter(|cell| !cell.trim().contains(['\t', ';', ',', '|', '@']));
+            let headings = row.cells().filter(|cell| !cell.trim().contains(['\t', ';', ',', '|', '@']));
             let columns: Vec<Column> = headings.map(Column::of).collect();
             let known = columns.iter().filter(|column| !matches!(column.meaning, Meaning::Unknown | Meaning::Label));
             let rank = (known.count(), std::cmp::Reverse(line));
@@ -64,16 +60,19 @@ pub fn has_header(text: &str) -> bool {
 
 /// Reads a text whose lines end with LF.
 pub fn read(text: &str) -> Result<Book, String> {
-    let (delimiter, header_line) = find_header(text).ok_or(NO_HEADER)?;
-    let (text, mut book) = (check_quotes(text, delimiter)?, Book::default());
-    let mut layout: Option<Layout> = None;
-    for row in rows(&text, delimiter) {
-        let (line, row) = row?;
+    let Some((delimiter, header_line)) = find_header(text) else {
+        let broken = Reader::new(text.as_bytes(), b',').next().and_then(Result::err);
+        return Err(broken.map_or(NO_HEADER.into(), |error| error.to_string()));
+    };
+    let (mut book, mut layout) = (Book::default(), None::<Layout>);
+    for row in Reader::new(text.as_bytes(), delimiter) {
+        let row = row.map_err(|error| error.to_string())?;
+        let line = row.line as u32;
         match &layout {
             // Excel reads a first line `sep=;` as the name of the delimiter.
-            None if line < header_line && row[0].starts_with("sep=") => {}
+            None if line < header_line && row.cell(0).starts_with("sep=") => {}
             None if line < header_line => book.warn(line, "row", ABOVE_HEADER),
-            None if row.len() > COLUMNS_MAX => return Err(format!("a file has at most {COLUMNS_MAX} columns")),
+            None if row.width() > COLUMNS_MAX => return Err(format!("a file has at most {COLUMNS_MAX} columns")),
             None => layout = Some(Layout::of(row)),
             Some(layout) => layout.add_row(line, &row, &mut book)?,
         }
@@ -82,7 +81,7 @@ pub fn read(text: &str) -> Result<Book, String> {
 }
 
 struct Layout {
-    header: StringRecord,
+    header: Row,
     columns: Vec<Column>,
     /// Whether the file has all the columns of `Export`. Only such a file uses backslashes as escapes.
     is_export: bool,
@@ -92,8 +91,8 @@ struct Layout {
 }
 
 impl Layout {
-    fn of(header: StringRecord) -> Layout {
-        let columns = columns(header.iter());
+    fn of(header: Row) -> Layout {
+        let columns = columns(header.cells());
         let is_export = FIELDS.iter().all(|field| columns.iter().any(|it| it.heading.eq_ignore_ascii_case(field)));
         let has = |part| columns.iter().any(|column| column.meaning == Meaning::Name(part));
         let missing_name_part = match (has(NamePart::Given), has(NamePart::Family)) {
@@ -104,22 +103,24 @@ impl Layout {
         Layout { header, columns, is_export, missing_name_part }
     }
 
-    fn add_row(&self, line: u32, row: &StringRecord, book: &mut Book) -> Result<(), String> {
+    fn add_row(&self, line: u32, row: &Row, book: &mut Book) -> Result<(), String> {
         let width = self.columns.len();
-        if width > 1 && row.iter().map(heading_text).eq(self.header.iter().map(heading_text)) {
+        if width > 1 && row.cells().map(heading_text).eq(self.header.cells().map(heading_text)) {
             book.warn(line, "row", REPEATED_HEADER);
             return Ok(());
         }
-        if (row.len() != width && row[0].starts_with("# ")) || (row.len() == 1 && row[0].starts_with("```")) {
+        if (row.width() != width && row.cell(0).starts_with("# "))
+            || (row.width() == 1 && row.cell(0).starts_with("```"))
+        {
             book.warn(line, "row", COMMENT);
             return Ok(());
         }
-        if row.iter().skip(width).any(|cell| !cell.trim().is_empty()) {
-            let cells = row.len();
+        if row.cells().skip(width).any(|cell| !cell.trim().is_empty()) {
+            let cells = row.width();
             return book
                 .skip(line, format!("{cells} cells for {width} columns; put quotes around a cell with a delimiter"));
         }
-        let cells: Vec<&str> = row.iter().take(width).map(cell_text).collect();
+        let cells: Vec<&str> = row.cells().take(width).map(cell_text).collect();
         let mut draft = Draft::default();
         if cells.len() < width {
             draft.warn("row", SHORT_ROW);
@@ -231,8 +232,9 @@ fn cell_text(cell: &str) -> &str {
     // In a list, the space after a final colon is kept, because it distinguishes a label without a value from a plain
     // value.
     let cell = if cell.ends_with(": ") { cell.trim_start() } else { cell.trim() };
-    let unguarded = cell.strip_prefix('\'').filter(|rest| rest.starts_with(GUARDED));
-    unguarded.or_else(|| cell.strip_prefix("=\"")?.strip_suffix('"').filter(|text| !text.contains('"'))).unwrap_or(cell)
+    unguarded(cell)
+        .or_else(|| cell.strip_prefix("=\"")?.strip_suffix('"').filter(|text| !text.contains('"')))
+        .unwrap_or(cell)
 }
 
 /// Returns the label of a column's nth value. Google marks the preferred value with `* `.

@@ -1,2 +1,3 @@
+mod csv;
 mod media;
 mod numbered;
