@@ -38,6 +38,7 @@ mod functions;
 mod import;
 mod load;
 mod machine;
+mod many;
 mod processes;
 mod profile;
 mod report;
@@ -49,6 +50,7 @@ mod stall;
 mod steps;
 mod stores;
 mod timers;
+mod trigger;
 mod vectors;
 mod worker;
 
