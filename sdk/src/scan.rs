@@ -85,6 +85,10 @@ pub struct LentRow<'r, K, V: 'static> {
 }
 
 impl<'r, K: TableKey, V: Stored> LentRow<'r, K, V> {
+    pub fn decoded_key(&self) -> Result<K> {
+        whole_key(self.key).ok_or_else(|| broken_row(self.table.name(), "its key does not decode"))
+    }
+
     pub fn value(&self) -> Result<V> {
         self.table.layout.decode_payload(self.version, self.payload)
     }

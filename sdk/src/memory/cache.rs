@@ -24,6 +24,9 @@ const ENTRY_OVERHEAD_BYTES: usize = 512;
 #[derive(Clone)]
 pub struct ContentCache(Arc<Mutex<State>>);
 
+/// Asks for the total bytes of a copy, and returns whether they are granted. See [`ContentCache::refresh`].
+pub type Reserve<'a> = &'a dyn Fn(usize) -> bool;
+
 /// Accounts do not share entries, because a fast response would reveal that another account has the same content.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Key {
@@ -35,6 +38,7 @@ struct Key {
 struct Entry {
     content: Arc<dyn Any + Send + Sync>,
     bytes: u64,
+    is_copy: bool,
     /// The value of [`State::sweeps`] when the entry was last used.
     last_used: u64,
 }
@@ -47,6 +51,8 @@ struct State {
     /// The keys that are being loaded, each with the number of requests that want it.
     loading: BTreeMap<Key, (Arc<Slot>, usize)>,
     bytes: u64,
+    /// The part of `bytes` that copies of rows use.
+    copy_bytes: u64,
     bytes_max: u64,
     /// The memory of the pool that no work has reserved.
     room_bytes: u64,
@@ -73,7 +79,7 @@ impl ContentCache {
     /// Creates a cache that holds at most `bytes_max`.
     pub fn new(bytes_max: u64) -> ContentCache {
         let (entries, loading) = (LruCache::unbounded(), BTreeMap::new());
-        let state = State { entries, loading, bytes: 0, bytes_max, room_bytes: bytes_max, sweeps: 0 };
+        let state = State { entries, loading, bytes: 0, copy_bytes: 0, bytes_max, room_bytes: bytes_max, sweeps: 0 };
         ContentCache(Arc::new(Mutex::new(state)))
     }
 
@@ -125,29 +131,34 @@ impl ContentCache {
     }
 
     /// Brings the copy of rows that `account` keeps under `name` up to date, and returns it. A copy that is not cached
-    /// starts as the default. `update` gets the copy and the bytes that it may use, and returns the bytes that it uses.
-    /// If that fails, the copy is dropped. Concurrent queries wait for each other, so that the rows are loaded once.
+    /// starts as the default. If `update` fails, the copy is dropped. Concurrent queries wait for each other, so that the
+    /// rows are loaded once.
+    ///
+    /// Before `update` changes the size of the copy, it must reserve the new size. All copies together get three quarters
+    /// of the cache, and none evicts another, because each would then be loaded again for every query.
     pub fn refresh<T: Default + Send + Sync + 'static>(
         &self,
         account: &Arc<str>,
         name: String,
-        update: impl FnOnce(&mut Arc<T>, usize) -> Result<usize>,
+        update: impl FnOnce(&mut Arc<T>, Reserve) -> Result<()>,
     ) -> Result<Arc<T>> {
         let key = Key { account: account.clone(), digest: name, part: type_name::<T>().into() };
-        let (slot, bytes_max) = {
+        let slot: Arc<Mutex<Arc<T>>> = {
             let mut state = lock(&self.0);
-            let slot: Arc<Mutex<Arc<T>>> = state.get(&key).unwrap_or_else(|| {
+            state.get(&key).unwrap_or_else(|| {
                 let empty = Arc::<Mutex<Arc<T>>>::default();
-                state.insert(key.clone(), empty.clone(), 0);
+                state.insert_copy(&key, empty.clone(), 0);
                 empty
-            });
-            (slot, (state.bytes_max / 4 * 3).min(state.room_bytes).saturating_sub(key.bytes()))
+            })
         };
+        let reserve = |bytes| lock(&self.0).insert_copy(&key, slot.clone(), bytes);
         let mut kept = lock(&slot);
         let mut copy = std::mem::take(&mut *kept);
-        let bytes = update(&mut copy, bytes_max as usize)?;
+        if let Err(error) = update(&mut copy, &reserve) {
+            reserve(0);
+            return Err(error);
+        }
         *kept = copy.clone();
-        lock(&self.0).insert(key, slot.clone(), bytes);
         Ok(copy)
     }
 
@@ -186,6 +197,12 @@ impl Key {
     }
 }
 
+impl Entry {
+    fn copy_bytes(&self) -> u64 {
+        if self.is_copy { self.bytes } else { 0 }
+    }
+}
+
 impl State {
     fn get<T: Send + Sync + 'static>(&mut self, key: &Key) -> Option<Arc<T>> {
         let entry = self.entries.get_mut(key)?;
@@ -196,19 +213,37 @@ impl State {
     /// Adds an entry, unless it would displace more than a quarter of a full cache or the pool has no room for it.
     /// Returns whether it was added.
     fn insert_served(&mut self, key: Key, content: Arc<Served>) -> bool {
-        let content_bytes = content.content.0.len();
-        let fits = key.bytes() + content_bytes as u64 <= (self.bytes_max / 4).min(self.room_bytes);
+        let bytes = key.bytes() + content.content.0.len() as u64;
+        let fits = bytes <= (self.bytes_max / 4).min(self.room_bytes);
         if fits {
-            self.insert(key, content, content_bytes);
+            self.insert(key, Entry { content, bytes, is_copy: false, last_used: self.sweeps });
         }
         fits
     }
 
-    fn insert(&mut self, key: Key, content: Arc<dyn Any + Send + Sync>, content_bytes: usize) {
+    /// Adds or resizes a copy, unless the other copies leave no room for it. Returns whether it has done so.
+    fn insert_copy(&mut self, key: &Key, content: Arc<dyn Any + Send + Sync>, content_bytes: usize) -> bool {
         let bytes = key.bytes() + content_bytes as u64;
-        let replaced = self.entries.put(key, Entry { content, bytes, last_used: self.sweeps });
-        self.bytes = self.bytes + bytes - replaced.map_or(0, |entry| entry.bytes);
+        let of_others = self.copy_bytes - self.entries.peek(key).map_or(0, Entry::copy_bytes);
+        let fits = of_others + bytes <= self.bytes_max.min(self.room_bytes) / 4 * 3;
+        if fits {
+            self.insert(key.clone(), Entry { content, bytes, is_copy: true, last_used: self.sweeps });
+        }
+        fits
+    }
+
+    fn insert(&mut self, key: Key, entry: Entry) {
+        self.bytes += entry.bytes;
+        self.copy_bytes += entry.copy_bytes();
+        if let Some(replaced) = self.entries.put(key, entry) {
+            self.release(&replaced);
+        }
         self.evict_excess();
+    }
+
+    fn release(&mut self, entry: &Entry) {
+        self.bytes -= entry.bytes;
+        self.copy_bytes -= entry.copy_bytes();
     }
 
     fn evict_excess(&mut self) {
@@ -219,7 +254,7 @@ impl State {
 
     fn evict_oldest(&mut self) {
         let (_, oldest) = self.entries.pop_lru().expect("a cache that uses memory has an entry");
-        self.bytes -= oldest.bytes;
+        self.release(&oldest);
     }
 }
 
@@ -292,31 +327,41 @@ mod tests {
         assert!(loads(&cache, "a", CONTENT_BYTES) && !loads(&cache, "c", CONTENT_BYTES));
     }
 
-    /// Adds 1 to a cached number that claims this many bytes.
-    fn count(cache: &ContentCache, account: &str, bytes: Result<usize>) -> Result<u32> {
-        let add = |number: &mut Arc<u32>, _| {
-            *Arc::make_mut(number) += 1;
-            bytes
+    /// Adds 1 to a cached number, if it gets this many bytes.
+    fn count(cache: &ContentCache, account: &str, bytes: usize) -> u32 {
+        let add = |number: &mut Arc<u32>, reserve: Reserve| {
+            *Arc::make_mut(number) += u32::from(reserve(bytes));
+            Ok(())
         };
-        cache.refresh(&account.into(), "n".into(), add).map(|number| *number)
+        *cache.refresh(&account.into(), "n".into(), add).unwrap()
     }
 
     #[test]
     fn a_copy_belongs_to_one_account_and_is_dropped_if_its_update_fails() {
         let cache = ContentCache::new(40_000);
-        assert_eq!(["a", "a", "b", "a"].map(|account| count(&cache, account, Ok(4)).unwrap()), [1, 2, 1, 3]);
-        assert!(count(&cache, "a", Err(no_memory())).is_err());
-        assert_eq!(count(&cache, "a", Ok(4)).unwrap(), 1);
+        assert_eq!(["a", "a", "b", "a"].map(|account| count(&cache, account, 9000)), [1, 2, 1, 3]);
+        assert!(cache.refresh(&"a".into(), "n".into(), |_: &mut Arc<u32>, _| Err(no_memory())).is_err());
+        assert!(cache.used_bytes() < 12_000);
+        assert_eq!(count(&cache, "a", 4), 1);
+    }
+
+    #[test]
+    fn copies_evict_neither_each_other_nor_all_served_content() {
+        let cache = ContentCache::new(40_000);
+        assert!(loads(&cache, "page", CONTENT_BYTES));
+        assert_eq!(["a", "b", "a", "b"].map(|account| count(&cache, account, 20_000)), [1, 0, 2, 0]);
+        assert_eq!((count(&cache, "b", 8000), count(&cache, "a", 30_000)), (1, 2));
+        assert!(!loads(&cache, "page", CONTENT_BYTES));
     }
 
     #[test]
     fn a_copy_gives_its_memory_to_work_that_needs_it() {
         let pool = Pool::new(320_000);
         let cache = pool.cache();
-        assert_eq!([(); 2].map(|()| count(&cache, "a", Ok(25_000)).unwrap()), [1, 2]);
+        assert_eq!([25_000; 2].map(|bytes| count(&cache, "a", bytes)), [1, 2]);
         let _work = pool.try_take(Claim::new("a", Kind::Computation), 305_000).unwrap();
-        let refreshed = cache.refresh(&"a".into(), "n".into(), |_: &mut Arc<u32>, bytes_max| Ok(bytes_max));
-        assert_eq!((*refreshed.unwrap(), cache.used_bytes()), (0, 15_000));
+        assert_eq!([25_000, 10_000].map(|bytes| count(&cache, "a", bytes)), [0, 1]);
+        assert!(pool.used_bytes() + cache.used_bytes() <= pool.capacity());
     }
 
     #[test]

@@ -16,7 +16,7 @@ mod tests;
 
 pub use pool::Reservation;
 #[doc(hidden)]
-pub use {cache::ContentCache, pool::Pool, shares::Claim, shares::Kind};
+pub use {cache::ContentCache, cache::Reserve, pool::Pool, shares::Claim, shares::Kind};
 
 use crate::{Cx, Error, Result};
 use futures::future::{Either, select};

@@ -22,8 +22,8 @@ use service_support_common::test_limits::Limit;
 pub const VECTORS_MAX: Limit<usize> = Limit { normal: 2_000_000, in_tests: 400 };
 /// The most records that an index may list for a search.
 const LISTED_MAX: Limit<usize> = Limit { normal: 10_000, in_tests: 40 };
-/// Reading one vector costs about as much as passing over this many codes, of which most are cached.
-const CODES_PER_VECTOR: usize = 2048;
+/// Reading one vector costs about as much as reading this many codes that are not cached.
+const CODES_PER_VECTOR: usize = 256;
 /// The vectors, records and related records that one search may read.
 const BUDGET: Budget = Budget { rows: 200_000, bytes: 128 << 20 };
 

@@ -102,9 +102,13 @@ fn replace(tx: &mut Tx, position: i64, own: &[u8], code_bytes: usize) -> Result<
     if all.is_empty() {
         return tx.delete_at(&CODES, &first_key).map(|()| changed);
     }
+    // A block that overflows in its middle is halved, or each further record there would get a block of its own.
+    let (bytes, is_appended) = (all.len() * code_bytes, codes::position(all[all.len() - 1]) == position);
+    let is_halved = bytes > BLOCK_BYTES.get() && !is_appended;
+    let bytes_max = if is_halved { BLOCK_BYTES.get().min(bytes / 2 + code_bytes) } else { BLOCK_BYTES.get() };
     let (mut key, mut block) = (first_key, vec![]);
     for record in all.chunk_by(|one, other| codes::position(one) == codes::position(other)) {
-        if !block.is_empty() && block.len() + record.len() * code_bytes > BLOCK_BYTES.get() {
+        if !block.is_empty() && block.len() + record.len() * code_bytes > bytes_max {
             tx.put_at(&CODES, &key, &Bytes(std::mem::take(&mut block)))?;
             key = codes::position(record[0]);
             changed.push(key);

@@ -7,6 +7,7 @@ use super::blocks::Packings;
 use super::estimates::Block;
 use super::{CODES, PACKINGS};
 use crate::service::database::schema::catalog::INCARNATION;
+use sdk::memory::Reserve;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -14,7 +15,6 @@ use std::sync::Arc;
 
 /// The `end` of a copy that has all blocks.
 const COMPLETE: i64 = i64::MAX;
-const BLOCKS_AT_ONCE: usize = 128;
 
 /// A copy of the blocks whose keys are below `end`.
 #[derive(Clone, Default)]
@@ -32,13 +32,13 @@ impl Blocks {
         // Codes without a stamp are replaced only by a restore, which changes the history or the incarnation.
         let name = (rows.key(), rows.section_name(), rows.history()?, rows.get_or_default(&INCARNATION)?);
         let packings = rows.get_or_default(&PACKINGS)?;
-        cache.refresh(&rows.scope().account, format!("{name:?}"), |copy: &mut Arc<Blocks>, bytes_max| {
+        cache.refresh(&rows.scope().account, format!("{name:?}"), |copy: &mut Arc<Blocks>, reserve| {
             if copy.packings.stamp != packings.stamp || copy.end != COMPLETE {
                 let copy = Arc::make_mut(copy);
                 copy.follow(rows, centre, packings)?;
-                copy.resize(rows, centre, bytes_max)?;
+                copy.resize(rows, centre, reserve)?;
             }
-            Ok(copy.bytes)
+            Ok(())
         })
     }
 
@@ -72,17 +72,27 @@ impl Blocks {
         Ok(())
     }
 
-    /// Adds or drops blocks at the end, until the copy has as many as fit into `bytes_max`.
-    fn resize(&mut self, rows: &impl Read, centre: &[f32], bytes_max: usize) -> Result<()> {
-        while self.end != COMPLETE && self.bytes < bytes_max {
-            let stored = rows.scan(&CODES).from(&self.end).within(bytes_max - self.bytes).take(BLOCKS_AT_ONCE)?;
-            self.end = stored.last().map_or(COMPLETE, |(key, _)| key + 1);
-            stored.into_iter().for_each(|(key, block)| self.insert(key, Block::new(&block.0, centre)));
-        }
-        while self.bytes > bytes_max {
-            let (key, last) = self.by_key.pop_last().expect("a copy that uses memory has a block");
+    /// Drops or adds blocks at the end, until the copy has as many as the cache grants.
+    fn resize(&mut self, rows: &impl Read, centre: &[f32], reserve: Reserve) -> Result<()> {
+        while !reserve(self.bytes) {
+            let Some((key, last)) = self.by_key.pop_last() else { return Ok(()) };
             self.bytes -= last.bytes();
             self.end = key;
+        }
+        if self.end == COMPLETE {
+            return Ok(());
+        }
+        let flow = rows.scan(&CODES).from(&self.end).each(&mut |row| {
+            let (key, block) = (row.decoded_key()?, Block::new(&row.value()?.0, centre));
+            if !reserve(self.bytes + block.bytes()) {
+                return Ok(ControlFlow::Break(()));
+            }
+            self.insert(key, block);
+            self.end = key + 1;
+            Ok(ControlFlow::Continue(()))
+        })?;
+        if flow.is_continue() {
+            self.end = COMPLETE;
         }
         Ok(())
     }
