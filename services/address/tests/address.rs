@@ -91,7 +91,9 @@ fn an_import_reports_everything_that_it_drops_or_merges() {
         "1 addresses; columns ignored: 1 (\"Door\"); duplicates merged: 1 (LS1 1AA); files not read: 1 (b.xlsx)"
     );
     let of = |file: &str| summary(&[("a.csv", file.as_bytes())]);
-    assert!(of("postcode,street\nLS1 1AA,\"High St\nLS1 1AB,Low St").unwrap().contains("inside quotes: 1 (line 2)"));
+    let joined = "postcode,street\nLS1 1AA,\"High St\nLS1 1AB,Low St";
+    assert!(of(joined).unwrap_err().contains("line 2: a quote is never closed"));
+    assert!(of(&format!("{joined}\"")).unwrap().contains("inside quotes: 1 (line 2)"));
     assert!(of("postcode,address\nLS1 1AA,Flat 1, 2 High St").unwrap_err().contains("line 2: the row has more than 2"));
     assert!(
         of("postcode,Anschrift,town\nLS1 1AA,1 High St,Leeds").unwrap_err().contains("line 2: the row has no address")

@@ -119,7 +119,7 @@ fn csv_import_accepts_different_spreadsheet_layouts() {
         "name\tphones\tnote\rEda\t0171\t4, left",
         "\u{feff}sep=|\nname|phones|note\nEda|0171|4, left",
         "Club members,,\nName,,\n\nname,phones,note,,\n,,\nEda,0171,\"4, left\",,\n,,,,\n \n",
-        "```csv\nname,phones,note\nEda\0,0171,\"4, left\"\n```",
+        "```csv\nname,phones,note\nEda\0,0171,\"4, left\"\n  ```",
         "name, phones, note\n Eda , 0171, \"4, left\" ",
         "name,phones,note\nEda,\"=\"\"0171\"\"\",\"4, left\"\nname,phones,note",
     ] {

@@ -82,6 +82,7 @@ impl Row {
 pub struct Reader<R> {
     source: R,
     delimiter: u8,
+    row_bytes_max: usize,
     /// The line of the next byte.
     line: u64,
     follows_cr: bool,
@@ -97,9 +98,16 @@ impl<R: BufRead> Iterator for Reader<R> {
     }
 }
 
+impl<'a> Reader<&'a [u8]> {
+    /// Reads a text that is in memory already, and whose rows therefore need no limit.
+    pub fn of_text(text: &'a str, delimiter: u8) -> Self {
+        Reader { row_bytes_max: usize::MAX, ..Reader::new(text.as_bytes(), delimiter) }
+    }
+}
+
 impl<R: BufRead> Reader<R> {
     pub fn new(source: R, delimiter: u8) -> Reader<R> {
-        Reader { source, delimiter, line: 1, follows_cr: false, text: vec![] }
+        Reader { source, delimiter, row_bytes_max: ROW_BYTES_MAX, line: 1, follows_cr: false, text: vec![] }
     }
 
     fn filled_row(&mut self) -> Result<Option<Row>, Error> {
@@ -178,7 +186,7 @@ impl<R: BufRead> Reader<R> {
             let line = self.line;
             let ahead = self.source.fill_buf().map_err(|why| Error { line, problem: Problem::Unreadable(why) })?;
             let length = ahead.iter().position(|byte| is_end(*byte)).unwrap_or(ahead.len());
-            if self.text.len() + length > ROW_BYTES_MAX {
+            if self.text.len() + length > self.row_bytes_max {
                 return Err(Error { line, problem: Problem::TooLong });
             }
             let (end, is_over) = (ahead.get(length).copied(), ahead.is_empty());

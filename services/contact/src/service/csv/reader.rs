@@ -38,7 +38,7 @@ fn find_header(text: &str) -> Option<(u8, u32)> {
     let head = &text[..text.floor_char_boundary(HEAD_BYTES)];
     let mut best = None;
     for delimiter in DELIMITERS {
-        for row in Reader::new(head.as_bytes(), delimiter).take(HEAD_ROWS).flatten() {
+        for row in Reader::of_text(head, delimiter).take(HEAD_ROWS).flatten() {
             let line = row.line as u32;
             // A cell that contains a tab or an @ is not a heading. It is either data, or several headings with a
             // different delimiter.
@@ -61,16 +61,16 @@ pub fn has_header(text: &str) -> bool {
 /// Reads a text whose lines end with LF.
 pub fn read(text: &str) -> Result<Book, String> {
     let Some((delimiter, header_line)) = find_header(text) else {
-        let broken = Reader::new(text.as_bytes(), b',').next().and_then(Result::err);
+        let broken = Reader::of_text(text, b',').next().and_then(Result::err);
         return Err(broken.map_or(NO_HEADER.into(), |error| error.to_string()));
     };
     let (mut book, mut layout) = (Book::default(), None::<Layout>);
-    for row in Reader::new(text.as_bytes(), delimiter) {
+    for row in Reader::of_text(text, delimiter) {
         let row = row.map_err(|error| error.to_string())?;
         let line = row.line as u32;
         match &layout {
             // Excel reads a first line `sep=;` as the name of the delimiter.
-            None if line < header_line && row.cell(0).starts_with("sep=") => {}
+            None if line < header_line && row.cell(0).trim_start().starts_with("sep=") => {}
             None if line < header_line => book.warn(line, "row", ABOVE_HEADER),
             None if row.width() > COLUMNS_MAX => return Err(format!("a file has at most {COLUMNS_MAX} columns")),
             None => layout = Some(Layout::of(row)),
@@ -109,9 +109,8 @@ impl Layout {
             book.warn(line, "row", REPEATED_HEADER);
             return Ok(());
         }
-        if (row.width() != width && row.cell(0).starts_with("# "))
-            || (row.width() == 1 && row.cell(0).starts_with("```"))
-        {
+        let first = row.cell(0).trim_start();
+        if (row.width() != width && first.starts_with("# ")) || (row.width() == 1 && first.starts_with("```")) {
             book.warn(line, "row", COMMENT);
             return Ok(());
         }

@@ -27,6 +27,7 @@ fn a_broken_row_is_refused_with_its_line() {
         let refused = Reader::new(text.as_bytes(), b',').find_map(Result::err);
         assert_eq!(refused.unwrap().to_string(), error);
     }
+    assert_eq!(Reader::of_text(&format!("\"{long}\""), b',').next().unwrap().unwrap().cell(0), long);
 }
 
 #[test]
