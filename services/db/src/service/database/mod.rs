@@ -92,7 +92,7 @@ pub fn register(service: Service) -> Service {
         .row(&catalog::DATABASE)
         .row(&catalog::SCHEMA)
         .row(&catalog::RESTORE)
-        .row(&catalog::INCARNATION)
+        .row(&super::record::stored::INCARNATION)
         .row(&misfits::PROGRESS)
         .row(&super::record::upgrades::UPGRADES)
         .table(&deletion_rows::DELETIONS)

@@ -2,13 +2,14 @@
 
 use super::integrity::{marks, misfits, user_tables};
 use super::rules::review;
-use super::schema::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
+use super::schema::catalog::{DATABASE, SCHEMA, check_open, defined, load, stored};
 use super::schema::syntax::bad;
 use super::schema::{Schema, Source, TableSchema, partial_index, vector_schema};
 use super::{alteration, deletion, events};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
+use crate::service::record::stored::INCARNATION;
 use crate::service::table::head::TableState;
 use crate::service::table::kind::is_name;
 use crate::service::table::part::{self, PART, Part};

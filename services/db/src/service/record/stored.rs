@@ -15,6 +15,9 @@ use wire::exact;
 
 /// The records, keyed by [`place`]. They must be [upgraded](Record::upgraded) when they are loaded.
 pub static RECORDS: Table<SortKey, Record> = Table::new("records").large();
+/// A random number that is stored with each table of a database, and distinguishes it from earlier tables
+/// of the same name.
+pub static INCARNATION: Row<u64> = Row::new("incarnation");
 
 /// A record of up to this size is parsed as a whole, which costs less than choosing its fields.
 pub const SMALL_BYTES: usize = 256;

@@ -6,7 +6,7 @@
 use super::blocks::Packings;
 use super::estimates::Block;
 use super::{CODES, PACKINGS};
-use crate::service::database::schema::catalog::INCARNATION;
+use crate::service::record::stored::INCARNATION;
 use sdk::memory::Reserve;
 use sdk::prelude::*;
 use std::collections::BTreeMap;

@@ -7,12 +7,13 @@ use crate::service::database::integrity::marks::Pass;
 use crate::service::database::reads;
 use crate::service::database::rules::permissions::{Visibility, user_of};
 use crate::service::database::schema::catalog;
-use crate::service::database::schema::catalog::{DATABASE, INCARNATION};
+use crate::service::database::schema::catalog::DATABASE;
 use crate::service::database::schema::resolver::{Author, Resolver};
 use crate::service::live::{feed, interests};
 use crate::service::query::budget::Budget;
 use crate::service::query::dependencies::{Dependencies, Dependency, LISTING};
 use crate::service::query::fingerprint::{self, Clauses};
+use crate::service::record::stored::INCARNATION;
 use sdk::prelude::*;
 
 /// Returns the part of [`LogPosition::context`] that all tables share. Whatever a query's result depends on must be

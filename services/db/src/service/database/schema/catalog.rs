@@ -19,8 +19,6 @@ pub static DATABASE: Row<[u8; 32]> = Row::new("database");
 pub static SCHEMA: Row<String> = Row::new("schema").large();
 /// This row exists while the database's rows are being imported.
 pub static RESTORE: Row<()> = Row::new("restore");
-/// A random number that is stored with each table, and distinguishes it from earlier tables of the same name.
-pub static INCARNATION: Row<u64> = Row::new("incarnation");
 
 const SCHEMAS_CACHED: NonZeroUsize = NonZeroUsize::new(32).unwrap();
 
