@@ -27,7 +27,7 @@ pub fn resolve(schema: &Value, path: &[String], value: String) -> Result<String,
 /// Returns a file's content as base64 or as decoded text, whichever the field takes.
 pub fn from_file(schema: &Value, path: &[String], file: &str) -> Result<String, String> {
     let content = read(schema, file).map_err(|why| format!("cannot read {file}: {why}"))?;
-    Ok(field_value(schema, &path.join("."), &content))
+    Ok(field_value(schema, &path.join("."), &content, None))
 }
 
 fn find<'a>(fields: &'a [Field], path: &[String]) -> Option<&'a Field> {

@@ -203,8 +203,11 @@ impl Source {
             Layout::Csv(sheet, _) | Layout::Workbook(sheet, _) => sheet.remarks(),
             Layout::Json => vec![],
         };
-        if self.encoding.get() != UTF_8 {
-            remarks.push(format!("the file is read as {}", self.encoding.get().name()));
+        let encoding = self.encoding.get();
+        if encoding != UTF_8 {
+            let is_guess = self.args.encoding.is_none() && encoding.is_ascii_compatible();
+            let advice = if is_guess { ", which is a guess: if letters look wrong, pass --encoding" } else { "" };
+            remarks.push(format!("the file is read as {}{advice}", encoding.name()));
         }
         remarks
     }

@@ -8,6 +8,7 @@ pub mod vcard;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use charset::{Encoding, UTF_8};
 use serde_json::Value;
 
 /// How many nested `$ref`s, optional types and lists are unwrapped in a schema. The bound is needed because a type may
@@ -19,12 +20,16 @@ const DROPS_LINE_END: &str = "x-commons-drops-line-end";
 /// Returns the value of the field at the dotted `path` of a request with this JSON `schema`, when `file` is sent for it.
 ///
 /// The value is the file's text. It is base64 instead if the field holds bytes, if the field is named or documented as
-/// taking base64, or if the file is binary and so has no text.
-pub fn field_value(schema: &Value, path: &str, file: &[u8]) -> String {
+/// taking base64, or if the file is binary and so has no text. `declared` is the character set that the
+/// sender names.
+pub fn field_value(schema: &Value, path: &str, file: &[u8], declared: Option<&'static Encoding>) -> String {
     if takes_base64(schema, path) || charset::is_binary(file) {
         return STANDARD.encode(file);
     }
-    let text = charset::decode(&vcard::with_whole_characters(file), None).into_owned();
+    let file = vcard::with_whole_characters(file);
+    // HTTP libraries declare Latin-1 or UTF-8 for every file, so the bytes themselves say whether they are UTF-8.
+    let declared = declared.filter(|named| *named != UTF_8 && str::from_utf8(&file).is_err());
+    let text = charset::decode(&file, declared).into_owned();
     let line = text.trim_end_matches(['\r', '\n']);
     if find(schema, path).1[DROPS_LINE_END] == true && !line.contains(['\r', '\n']) { line.into() } else { text }
 }

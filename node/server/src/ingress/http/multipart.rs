@@ -6,6 +6,7 @@ use crate::upload;
 use axum::http::{HeaderMap, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
+use charset::Encoding;
 use serde_json::Value;
 use std::convert::Infallible;
 use wire::{Error, error::reasons};
@@ -28,17 +29,19 @@ pub async fn parse(headers: &HeaderMap, body: Bytes, schema: &Value) -> Result<V
         let name = name.ok_or_else(|| reasons::BAD_BODY.refuse("a part of the form has no name"))?;
         let is_text = part.content_type().is_none_or(|kind| kind.type_() == "text" || kind.subtype() == "json");
         let is_file = part.file_name().is_some() || !is_text;
+        let label = part.content_type().and_then(|kind| kind.get_param("charset"));
+        let declared = label.and_then(|label| Encoding::for_label_no_replacement(label.as_str().as_bytes()));
         let bytes = part.bytes().await.map_err(broken)?;
         match is_file {
             true => {
                 pairs.add_once(&name, String::new())?;
-                files.push((name, bytes));
+                files.push((name, bytes, declared));
             }
             false => pairs.add(&name, text(&name, &bytes)?)?,
         }
     }
     let mut form = Value::from(pairs);
-    for (name, bytes) in files {
+    for (name, bytes, declared) in files {
         let path = name.trim();
         let mut steps = path.split('.');
         let field = steps.next_back().unwrap_or_default();
@@ -47,7 +50,8 @@ pub async fn parse(headers: &HeaderMap, body: Bytes, schema: &Value) -> Result<V
             return Err(reasons::BAD_BODY.refuse(format!("{path}: a file field must not be repeated")));
         }
         let asks_for_base64 = parent["encoding"] == "base64";
-        let value = if asks_for_base64 { STANDARD.encode(bytes) } else { upload::field_value(schema, path, &bytes) };
+        let value =
+            if asks_for_base64 { STANDARD.encode(bytes) } else { upload::field_value(schema, path, &bytes, declared) };
         parent[field] = value.into();
     }
     Ok(form)
@@ -103,6 +107,21 @@ mod tests {
         assert_eq!(parsed(format!("{file}{end}")).await.unwrap(), json!({"part": {"note": "xyz"}}));
         let encoding = part("name=\"part.encoding\"", "base64");
         assert_eq!(parsed(format!("{file}{encoding}{end}")).await.unwrap()["part"]["note"], "eHl6");
+    }
+
+    #[tokio::test]
+    async fn a_declared_character_set_replaces_the_guess_for_a_file_that_is_not_utf8() {
+        let files: [(&str, &[u8], &str); 4] = [
+            ("windows-1252", b"H\xe9l\xe8ne", "Hélène"),
+            ("windows-1250", b"H\xe9l\xe8ne", "Hélčne"),
+            ("ISO-8859-1", "Hélène".as_bytes(), "Hélène"),
+            ("utf-8", b"Gr\xfc\xdfe aus M\xfcnchen", "Grüße aus München"),
+        ];
+        for (label, file, text) in files {
+            let head = part(&format!("name=\"note\"; filename=\"a\"\r\nContent-Type: text/csv; charset={label}"), "");
+            let body = [head.strip_suffix("\r\n").unwrap().as_bytes(), file, b"\r\n--b 1--\r\n"].concat();
+            assert_eq!(parsed(body).await.unwrap()["note"], text, "{label}");
+        }
     }
 
     #[tokio::test]
