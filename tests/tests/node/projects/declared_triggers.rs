@@ -171,3 +171,46 @@ async fn a_push_explains_mistakes_and_keeps_triggers_private() -> Result<()> {
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_declared_trigger_handles_records_together_and_the_changes_of_each_in_order() -> Result<()> {
+    let node = node().await?;
+    let project = project(&node, "together").await?;
+    // The first change of each record waits until those of all eight have begun.
+    let code = "export async function Count({ id, record }) {
+  if (record.n === 0) {
+    await commons.cache.increment({ key: 'begun', value: 1 });
+    for (let tries = 0; (await commons.cache.get({ key: 'begun' })).value !== '8'; tries++) {
+      if (tries === 100) throw new Refusal('alone', 'the other changes have not begun');
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+  }
+  const { value } = await commons.cache.increment({ key: id, value: 1 });
+  if (Number(value) === record.n + 1) await commons.wallet.credit({ amount: 1, reference: 'in order' });
+}";
+    project.write("main.js", code)?;
+    let file = "name = 'together'
+[api]
+name = 'shop-api'
+main = 'main.js'
+scopes = ['cache', 'wallet']
+[databases.shop.tables.orders]
+[endpoints.Count]
+on = { table = 'shop/orders' }
+concurrency = 8";
+    project.write("commons.toml", file)?;
+    project.done("push")?;
+    assert_eq!(project.done("push")?, "");
+    for (n, op) in ["create", "update", "update"].into_iter().enumerate() {
+        let write = |id| json!({"op": op, "table": "orders", "id": format!("order{id}"), "record": {"n": n}});
+        project.call("db.Transact", json!({"database": "shop", "writes": Vec::from_iter((0..8).map(write))})).await?;
+    }
+    reaches(&project, "wallet.Balance", "24").await?;
+    project.write("commons.toml", file.replace("concurrency = 8", "concurrency = 33"))?;
+    assert_has(&project.refused("push")?, &["concurrency", "32"]);
+    project.write("commons.toml", file.replace("concurrency = 8", ""))?;
+    project.done("push")?;
+    let described = project.call("function.Describe", json!({"name": "shop-api-on-count"})).await?;
+    assert_eq!(described["function"]["concurrency"], 0);
+    node.check_no_panic()
+}
