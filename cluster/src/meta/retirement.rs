@@ -32,7 +32,7 @@ pub enum Obstacle {
     Down(BTreeSet<NodeId>),
     /// Only replicas with wrong rows would remain, so those must be replaced first.
     WrongRows,
-    /// Every voter is retired, and their successors are on the same nodes. The group needs another node.
+    /// Every voter that could lead is retired, and their successors are on the same nodes. The group needs another node.
     NoFreeNode,
 }
 
@@ -50,12 +50,14 @@ pub fn obstacle(
     let awaited = relevant.filter(|placed| is_down(placed.node) && meta.takes_replicas(placed.node));
     let down: BTreeSet<NodeId> = awaited.map(|placed| placed.node).collect();
     let is_free = |new: &Placement| meta.topology.of(leader.group).filter(|other| other.node == new.node).count() == 1;
+    let can_succeed = |new: &Placement| is_free(new) && !members.has_wrong_rows(new);
     if !down.is_empty() {
         Some(Obstacle::Down(down))
-    } else if !members.wanted().any(is_free) && members.voters().next().is_none() {
-        Some(Obstacle::NoFreeNode)
+    } else if members.wanted().all(|placed| members.has_wrong_rows(placed)) {
+        Some(Obstacle::WrongRows)
     } else {
-        members.wanted().all(|placed| members.has_wrong_rows(placed)).then_some(Obstacle::WrongRows)
+        let can_go_on = members.wanted().any(can_succeed) || members.voters().any(|voter| members.can_lead(voter));
+        (!can_go_on).then_some(Obstacle::NoFreeNode)
     }
 }
 
@@ -102,7 +104,9 @@ impl<'a> Members<'a> {
         // A removal in progress may be waiting for a voter that is down, so such a voter does not wait for it in turn.
         let is_next = |voter: &Placement| !is_changing || !self.is_running(voter);
         let voter = voters.into_iter().find(|voter| is_next(voter) && self.can_do_without(voter));
-        learners.into_iter().chain(voter).map(|placed| placed.replica).collect()
+        // If every voter is retired, a learner may be the only successor, or have been promoted since the report.
+        let learners = learners.into_iter().filter(|_| self.voters().next().is_some());
+        learners.chain(voter).map(|placed| placed.replica).collect()
     }
 
     /// Whether the group keeps its size, and a voter that can lead it. A running voter is not given up for one that is
@@ -115,8 +119,11 @@ impl<'a> Members<'a> {
             (self.is_running(new) && self.has_caught_up(new)) || (!self.is_running(voter) && self.waits_for_node(new))
         };
         let successors = self.wanted().filter(|new| !self.conf.votes(new.replica)).filter(is_ready);
-        let can_lead = |other: &&Placement| self.is_running(other) && !self.has_wrong_rows(other);
-        counted.count() + successors.count() >= self.size() && others.iter().any(can_lead)
+        counted.count() + successors.count() >= self.size() && others.iter().any(|other| self.can_lead(other))
+    }
+
+    fn can_lead(&self, voter: &Placement) -> bool {
+        self.is_running(voter) && !self.has_wrong_rows(voter)
     }
 
     /// Whether the node still runs a retired voter of the group, and so cannot create the new replica yet.

@@ -93,6 +93,7 @@ impl State {
             Disturbance::ReplaceWrongRows(at) => {
                 self.update_meta(|meta| differences::replace(meta, GROUP, &[id(at)].into()))?;
                 self.condemned += 1;
+                self.was_small = true;
             }
             Disturbance::Lag(at) => {
                 let node = &mut self.nodes[at];

@@ -106,7 +106,7 @@ fn check_end(state: &State) -> Result<Vec<Disturbance>, String> {
             .flat_map(|at| [Disturbance::ToggleRunning(at), Disturbance::Remove(at)])
             .collect()),
         Some(Obstacle::WrongRows) if !meta.differences.is_empty() => Ok(Vec::new()),
-        Some(Obstacle::NoFreeNode) if state.condemned > 0 => Ok(vec![Disturbance::Join]),
+        Some(Obstacle::NoFreeNode) if state.condemned + state.failures > 0 => Ok(vec![Disturbance::Join]),
         other => Err(format!("the group has not converged, and waits for {other:?}")),
     }
 }

@@ -59,7 +59,7 @@ pub struct State {
     /// How many nodes have died or lost their disks, and how many replicas were retired for their rows.
     pub failures: u8,
     pub condemned: u8,
-    /// Whether the target has ever had fewer than three nodes.
+    /// Whether the target has ever had fewer than three nodes, or a voter was given up before it had a successor.
     pub was_small: bool,
     pub mutant: Option<Mutant>,
 }
