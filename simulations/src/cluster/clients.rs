@@ -50,14 +50,18 @@ impl World {
         Ok(())
     }
 
-    /// Makes every client read once. A slow client can go many seconds without choosing a read by itself.
-    pub(super) fn read_through_leaders(&mut self) {
+    /// Makes every client read and write once. A slow client can go many seconds without choosing both by itself.
+    pub(super) fn call_leaders(&mut self) -> Result<(), String> {
         for number in 0..self.clients.len() {
             let group = self.clients[number].group;
             if let Some((leader, _)) = self.leader(group).filter(|(leader, _)| self.can_serve(*leader)) {
                 self.read(number, leader, group);
+                if let Some(term) = self.process_mut(leader).handles[&group].leading() {
+                    self.propose(number, leader, term)?;
+                }
             }
         }
+        Ok(())
     }
 
     /// Returns whether a machine can serve requests from its own rows.

@@ -178,12 +178,14 @@ impl World {
         None
     }
 
-    /// Returns whether a node must wait before serving. It must if the cluster has two nodes, it has not served yet,
-    /// and the two clocks are far apart, because it cannot know which clock is right.
+    /// Returns whether a node that has not served yet must wait, because it hears one other node and cannot know which
+    /// clock is right. It must if the two are far apart, or if its own is ahead and a third node has not answered.
     fn starts_far_off(&self, machine: usize, alive: &[usize]) -> bool {
         let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
         let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > LARGE_SKEW_MS * MS_NS;
-        is_new && alive.len() == 2 && alive.iter().any(is_far)
+        let is_behind = |other: &usize| self.wall_ns(machine) - self.wall_ns(*other) > OFF_MS * MS_NS;
+        let awaits_third = self.others(machine).len() > 1 && alive.iter().any(is_behind);
+        is_new && alive.len() == 2 && (alive.iter().any(is_far) || awaits_third)
     }
 
     pub fn set_clocks_right(&mut self) {

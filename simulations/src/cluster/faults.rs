@@ -75,6 +75,8 @@ impl World {
                 self.pause(machine, us);
             }
             Fault::Cut => self.partition_randomly(machine),
+            // These take a voter from a group without a successor, and an old copy may still cost it another.
+            Fault::Move | Fault::Resize if self.machines.iter().any(|host| host.put_back && host.is_copy) => {}
             Fault::Move => {
                 let choice = self.rng.next();
                 self.counts.moves += u64::from(self.script(move |meta| move_one(meta, choice)));

@@ -61,7 +61,7 @@ impl World {
         let deadline = self.now + HEALING_MS * MS;
         self.run_until(self.now + HEALING_MS / 2 * MS, answered)?;
         if !answered(self) {
-            self.read_through_leaders();
+            self.call_leaders()?;
             self.run_until(deadline, answered)?;
         }
         if !answered(self) {

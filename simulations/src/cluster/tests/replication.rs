@@ -57,7 +57,9 @@ fn lose_two_once_reported_safe(world: &mut World, lost: [usize; 2]) -> Result<()
     world.run_until(world.now + SILENCE.as_micros() as u64, |_| false)?;
     world.clients.iter_mut().for_each(|client| client.healed = (0, 0));
     let stuck = |world: &World| world.clients.iter().find(|client| client.healed.0 == 0).map(|client| client.group);
-    world.run_until(world.now + 5_000 * MS, |world| stuck(world).is_none())?;
+    world.run_until(world.now + 4_000 * MS, |world| stuck(world).is_none())?;
+    world.call_leaders()?;
+    world.run_until(world.now + 1_000 * MS, |world| stuck(world).is_none())?;
     stuck(world).map_or(Ok(()), |group| Err(format!("{group} accepts no writes without {lost:?}")))
 }
 
