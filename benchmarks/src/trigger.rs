@@ -17,7 +17,7 @@ const BATCH: u32 = 100;
 const EVENTS: u32 = 1000;
 const PROJECT: &str = r#"name = "bench"
 [api]
-name = "desk"
+name = "desk-api"
 main = "main.js"
 scopes = ["db"]
 [databases.desk.tables.docs]
@@ -43,11 +43,11 @@ async fn measure(bench: &Bench, binary: &Path, setting: &str) -> Result<Vec<Figu
     std::fs::write(project.join("commons.toml"), [PROJECT, setting].concat())?;
     std::fs::write(project.join("main.js"), CODE)?;
     let mut push = Command::new(binary);
-    push.args(["--node", &ours.called().listen.to_string(), "--token", &ours.account_token, "push"]);
+    push.args(["--node", &ours.called().listen.to_string(), "--token", &ours.token, "push"]);
     let pushed = push.arg(project).output()?;
     ensure!(pushed.status.success(), "the push failed: {}", String::from_utf8_lossy(&pushed.stderr));
 
-    let client = ours.client(&ours.account_token).await?;
+    let client = ours.client(&ours.token).await?;
     let writes: Value =
         (0..BATCH).map(|_| json!({"record": {"text": "three short words", "is_waiting": true}})).collect();
     let waiting = json!({"table": "desk/docs", "query": "is_waiting == true", "limit": 1});
