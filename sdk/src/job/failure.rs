@@ -32,6 +32,7 @@ pub(super) struct Declarations {
     pub(super) had_no_effect: bool,
     pub(super) postponed_ms: Option<u64>,
     pub(super) has_long_lease: bool,
+    pub(super) is_ended: bool,
 }
 
 /// The report of a failed attempt. Nodes exchange it as JSON, so that it can get more fields.

@@ -82,6 +82,13 @@ impl Job {
         self.declared.lock().unwrap_or_else(PoisonError::into_inner).had_no_effect = true;
     }
 
+    /// Declares that a command of this attempt has cancelled or replaced the job. The attempt then saves the commit that
+    /// would report its result. Its remaining work needs no lease, and is not repeated if it fails.
+    #[doc(hidden)]
+    pub fn declare_ended(&self) {
+        self.declared.lock().unwrap_or_else(PoisonError::into_inner).is_ended = true;
+    }
+
     /// Returns the error that ends an attempt which has changed nothing and must wait for its turn. The next attempt
     /// begins after `wait`, and no retry is used up.
     #[doc(hidden)]
@@ -236,12 +243,16 @@ pub(super) async fn work(
             Err(_) => Err(reasons::PANICKED.refuse("the job's code failed")),
         }
     };
+    let declarations = || *declared.lock().unwrap_or_else(PoisonError::into_inner);
     let ended = match select(pin!(code), pin!(reporter.renew(asked, &declared))).await {
         Either::Left((ended, _)) => ended,
+        Either::Right(((), code)) if declarations().is_ended => code.await,
         Either::Right(_) => return Err(OVER.because("the attempt lost its lease")),
     };
-    let declared = *declared.lock().unwrap_or_else(PoisonError::into_inner);
-    reporter.send(events::ended(reporter.attempt.clone(), ended, declared)).await.map(drop)
+    if declarations().is_ended {
+        return ended;
+    }
+    reporter.send(events::ended(reporter.attempt.clone(), ended, declarations())).await.map(drop)
 }
 
 fn read<T: DeserializeOwned>(result: &Bytes) -> Result<T> {

@@ -57,6 +57,8 @@ struct Inner {
     calls: u64,
     random: StdRng,
     stamps: Stamps,
+    /// How many commands have run.
+    commands: u64,
     outbox: Outbox,
     jobs: Jobs,
     /// The stored replies of deduplicated calls.
@@ -77,6 +79,7 @@ impl Sandbox {
             calls: 0,
             random: StdRng::from_seed([0; 32]),
             stamps: Stamps::default(),
+            commands: 0,
             outbox: Outbox::default(),
             jobs: Jobs::default(),
             kept: BTreeMap::new(),
@@ -125,6 +128,13 @@ impl Sandbox {
     pub fn call<R: Request>(&self, request: R) -> Result<R::Response> {
         let reply = self.call_raw(R::ENDPOINT, encode(&request)?.into())?;
         decode(&reply)
+    }
+
+    /// Returns how many commands have run, including those of timers, messages and jobs, and those that were refused.
+    /// On a node, each is one commit unless it shares that with a concurrent one.
+    #[doc(hidden)]
+    pub fn command_count(&self) -> u64 {
+        self.lock().commands
     }
 
     /// Runs `look` with the view that a query of this entity would get, for tests that inspect rows.
@@ -337,6 +347,7 @@ impl Inner {
         seed: [u8; 32],
         first: impl FnOnce(&mut Tx),
     ) -> Result<(Vec<u8>, Vec<Outgoing>)> {
+        self.commands += 1;
         let account = scope.caller.clone();
         let mut tx = Tx::new(scope, &self.rows, seed).with_format(self.format);
         first(&mut tx);
