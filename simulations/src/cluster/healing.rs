@@ -9,9 +9,11 @@ use super::operator::DOWN_MS_MAX;
 use super::world::{MS, World};
 use cluster::group::Group;
 use cluster::meta::eviction::Voters;
+use cluster::meta::request::GroupReport;
+use cluster::meta::retirement::{Obstacle, obstacle};
 use cluster::meta::{DesiredState, Meta, controller, planning};
 use cluster::runtime::PROBATION_MAX;
-use cluster::topology::{Placement, ReplicaStage};
+use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use storage::state::{Order, View};
 use wire::ids::{GroupId, NodeId, ReplicaId};
@@ -21,12 +23,6 @@ pub const HEALING_MS: u64 = 10_000;
 
 /// The virtual time within which a node whose clock is off must detect that and give up its leaderships.
 pub const SKEW_DETECTION_MS: u64 = 6_000;
-
-/// Returns whether all new replicas of some group wait for nodes that still hold its retired ones.
-fn needs_another_node(meta: &Meta) -> bool {
-    let waits = |new: &Placement| meta.topology.of(new.group).any(|other| other.node == new.node && other != new);
-    meta.topology.all().any(|group| meta.topology.active(group).all(waits))
-}
 
 impl World {
     /// Stops the faults, waits for the cluster to recover, and runs the final checks.
@@ -98,7 +94,7 @@ impl World {
             self.request_three_replicas()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
         }
-        if self.counts.moves > 0 && self.newest_meta().is_some_and(needs_another_node) {
+        if self.counts.moves > 0 && self.asks_for_another_node() {
             // Unlike the controller, a scripted move retires a voter before its successor exists. If the successor's
             // node then leaves, `commons moves` asks the operator for another one.
             self.add_machine();
@@ -112,6 +108,14 @@ impl World {
             None => self.check_rows_match_model(),
             Some(why) => Err(format!("not converged {} ms after the last fault: {why}", 2 * HEALING_MS)),
         }
+    }
+
+    /// Returns whether `commons moves` would say that a group needs another node.
+    fn asks_for_another_node(&self) -> bool {
+        let Some(meta) = self.newest_meta() else { return false };
+        let (departing, is_down) = (planning::departing(meta), |node| meta.absent.contains_key(&node));
+        let mut leaders = meta.topology.all().filter_map(|group| Some(GroupReport::of(self.leader(group)?.1)));
+        leaders.any(|leader| obstacle(meta, &departing, &leader, is_down) == Some(Obstacle::NoFreeNode))
     }
 
     fn add_machine(&mut self) {
@@ -170,7 +174,10 @@ impl World {
             } else if machine.removed
                 && (life.is_some() || machine.node.is_none_or(|node| !newest.removed.contains(&node)))
             {
-                return Some(format!("machine {number} exited, but {:?} was not removed or runs again", machine.node));
+                let (node, placed) = (machine.node, &newest.topology.placed);
+                return Some(format!(
+                    "machine {number} exited, but {node:?} was not removed or runs again: {placed:?}"
+                ));
             }
         }
         if let Some(node) = newest.duties.iter().find(|(_, duty)| **duty == DesiredState::Leave).map(|(node, _)| node) {

@@ -125,6 +125,21 @@ fn a_group_keeps_its_leaving_replicas_when_the_only_one_that_was_to_stay_dies() 
 }
 
 #[test]
+fn a_group_whose_only_voter_is_retired_and_whose_successor_dies_goes_on_once_a_node_is_added() {
+    let mut world = cluster(1, 1);
+    let voter = *meta(&world).topology.of(GroupId(1)).next().expect("the group has a replica");
+    join(&mut world, 1);
+    let dead = world.die(1);
+    world.counts.moves += u64::from(world.script(move |meta| {
+        meta.topology.retire(voter.replica);
+        Ok(())
+    }));
+    world.remove_dead(dead);
+    assert_eq!(world.heal(), Ok(()));
+    assert_eq!(world.machines.len(), 3, "the cluster must have asked for another node");
+}
+
+#[test]
 fn groups_with_a_quorum_keep_serving_after_a_learner_and_the_meta_quorum_are_lost() {
     let mut world = cluster(1, 5);
     let holders = |world: &World, group| meta(world).topology.of(group).map(|placed| placed.node).collect::<Vec<_>>();
