@@ -54,6 +54,11 @@ pub enum StartError {
          start each with the new release. Nothing was changed, so the earlier release can still use this directory"
     )]
     OldPeer(String),
+    #[error(
+        "this data directory is a copy from before {0} was upgraded, so it lacks later writes. Start {0} on the \
+         directory that was upgraded, or join with an empty directory as a new node. Nothing was changed"
+    )]
+    CopyFromBeforeUpgrade(NodeId),
     #[error("{0}")]
     Tls(String),
     #[error("gossip: {0}")]

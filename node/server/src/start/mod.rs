@@ -199,9 +199,7 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     let has_tls = config.tls.is_some() || options.https.is_some();
     let tls = has_tls.then(|| http::tls::Tls::new(config.tls.clone(), domains.clone()));
     let tls = tls.transpose().map_err(StartError::Tls)?;
-    if let Some(address) = old_peers::find(&config.data).await {
-        return Err(StartError::OldPeer(address));
-    }
+    old_peers::check(&config.data).await?;
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
