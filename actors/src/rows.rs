@@ -88,6 +88,10 @@ impl Rows for CachedRows<'_> {
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
         self.rows.scan(from, to, order, limit)
     }
+
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        self.rows.visit(from, to, order, portion, row)
+    }
 }
 
 /// Logs a storage failure, and converts it to the error for the caller.

@@ -5,7 +5,7 @@ use crate::job::JOBS;
 use crate::read::Read;
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::seal::{derive, frame};
-use crate::runtime::{Delta, Layered, Op, Order, Rows, value::Value};
+use crate::runtime::{Delta, Flow, Layered, OnRow, Op, Order, Rows, value::Value};
 use crate::section;
 use crate::send::{Envelope, Outgoing};
 use crate::table::{Layout, Stored, key_bytes};
@@ -348,6 +348,9 @@ impl Read for Tx<'_> {
     }
     fn raw_scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>> {
         self.layered().scan(from, to, order, limit)
+    }
+    fn raw_visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        self.layered().visit(from, to, order, portion, row)
     }
 }
 

@@ -82,6 +82,12 @@ impl Delta {
         self.points.range::<[u8], _>(bounds).map(|(key, (_, value))| (key, value))
     }
 
+    /// Returns whether any staged write affects a key with `from ≤ key < to`.
+    pub(crate) fn touches(&self, from: &[u8], to: &[u8]) -> bool {
+        self.points(from, to).next().is_some()
+            || self.ranges.iter().any(|(_, start, end)| start.as_ref() < to && from < end.as_ref())
+    }
+
     /// Returns whether nothing is staged.
     pub fn is_empty(&self) -> bool {
         self.points.is_empty() && self.ranges.is_empty()

@@ -1,7 +1,7 @@
 //! A view of committed rows with staged writes applied on top.
 
 use super::delta::{Delta, Staged};
-use super::{Order, Rows};
+use super::{Flow, OnRow, Order, Rows, in_portions};
 use crate::Result;
 use bytes::Bytes;
 
@@ -43,6 +43,13 @@ impl Rows for Layered<'_> {
             }
         }
         Ok(found)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], order: Order, portion: usize, row: OnRow) -> Flow {
+        if !self.delta.touches(from, to) {
+            return self.base.visit(from, to, order, portion, row);
+        }
+        in_portions(&|from, to, limit| self.scan(from, to, order, limit), from, to, order, portion, row)
     }
 }
 

@@ -33,6 +33,13 @@ fn same(rows: &dyn Rows, model: &Memory, random: &mut SmallRng, why: &str) {
         let limit = pick(random, &[0, 1, 2, 3, 100]);
         let (got, want) = (rows.scan(&from, to, order, limit).unwrap(), model.scan(&from, to, order, limit).unwrap());
         assert_eq!(got, want, "{why}: {from:?}..{to:?} {order:?} limit {limit}");
+        let mut lent = vec![];
+        let flow = rows.visit(&from, to, order, 2, &mut |key, value| {
+            lent.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
+            Ok(std::ops::ControlFlow::Continue(()))
+        });
+        assert!(flow.unwrap().is_continue());
+        assert_eq!(lent, model.scan(&from, to, order, 100).unwrap(), "{why}: {from:?}..{to:?} {order:?} lent");
     }
 }
 
