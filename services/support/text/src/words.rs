@@ -14,7 +14,7 @@ pub const TEXT_BYTES_MAX: usize = 8 << 10;
 /// Longer words are cut to this length.
 pub const WORD_BYTES_MAX: usize = 255;
 
-#[derive(Default)]
+#[derive(Debug, Default, PartialEq)]
 pub struct Word {
     /// A word has at least one token.
     pub tokens: Vec<Token>,
@@ -22,6 +22,7 @@ pub struct Word {
     pub whole: String,
 }
 
+#[derive(Debug, PartialEq)]
 pub struct Token {
     /// Where the token is in the original text.
     pub range: Range<usize>,
@@ -59,8 +60,30 @@ pub fn split_patterns(text: &str) -> Vec<Word> {
 }
 
 fn split_with(text: &str, is_letter: fn(char) -> bool) -> Vec<Word> {
+    split_pieces(pieces(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]), is_letter)
+}
+
+/// Cuts text into characters (grapheme clusters), with their offsets. ASCII letters and digits that follow each other
+/// stay in one piece, because they always continue a token.
+fn pieces(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let mut end = 0;
+    std::iter::from_fn(move || {
+        let (at, rest) = (end, &text[end..]);
+        let ascii = rest.bytes().take_while(u8::is_ascii_alphanumeric).count().max(rest.starts_with(' ').into());
+        // Anything but ASCII may combine with the character before it.
+        let may_combine = rest.as_bytes().get(ascii).is_some_and(|next| !next.is_ascii());
+        let piece = match ascii.saturating_sub(may_combine.into()) {
+            0 => rest.graphemes(true).next()?,
+            length => &rest[..length],
+        };
+        end += piece.len();
+        Some((at, piece))
+    })
+}
+
+fn split_pieces<'a>(pieces: impl Iterator<Item = (usize, &'a str)>, is_letter: fn(char) -> bool) -> Vec<Word> {
     let mut splitter = Splitter::default();
-    for (at, character) in text[..text.floor_char_boundary(TEXT_BYTES_MAX)].grapheme_indices(true) {
+    for (at, character) in pieces {
         let folded = fold(character);
         match folded.as_str() {
             "" => {}
@@ -138,6 +161,12 @@ fn is_unspaced(c: char) -> bool {
         // Hangul.
         | '\u{1100}'..='\u{11ff}' | '\u{ac00}'..='\u{d7ff}'
     )
+}
+
+/// Works like [`split`], one character at a time. Tests compare the two.
+#[doc(hidden)]
+pub fn split_by_character(text: &str) -> Vec<Word> {
+    split_pieces(text.grapheme_indices(true), char::is_alphanumeric)
 }
 
 /// Splits text as releases with cluster format 3 do: at Unicode word boundaries (UAX 29). Returns each word as written,
