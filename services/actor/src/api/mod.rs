@@ -87,7 +87,7 @@ endpoints! { actor [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
     internal Query ShowRun(ShowRunRequest) -> StatusResponse, key entity;
     internal Gather Runs(RunsRequest) -> RunsResponse, page(runs: Run, 100..1000);
     internal Query ReadRun(ReadRunRequest) -> StoredRun, key entity;
-    internal Command EndStep(EndStepRequest) -> Done, key entity;
+    internal Command EndStep(EndStepRequest) -> StepEnded, key entity;
     internal Handler RunStep(RunStepRequest) -> Done;
     internal Command AdmitStep(AdmitStepRequest) -> Admission, key entity;
     internal Command ReleaseStep(ReleaseStepRequest) -> Done, key entity;

@@ -442,5 +442,13 @@ api_types! {
         /// The last error, if the attempt was abandoned and has no `report`.
         #[schemars(transform = TEXT.on())]
         pub why: String,
+        /// Whether the attempt offers to run the turn that handles its report, which then needs no job.
+        pub continues: bool,
+    }
+
+    /// What follows the end of an attempt.
+    pub struct StepEnded {
+        /// Whether the attempt should run the next turn, because the run has no other runner.
+        pub is_runner: bool,
     }
 }

@@ -1,8 +1,9 @@
 //! Adds messages to an inbox, and chooses their *runner*, which runs the actor's code on them.
 //!
 //! The choice depends on the first waiting message. If a caller waits for its result, the handler of that call is the
-//! runner, and otherwise a job is. If the actor's class has workers, the actor is queued for them instead. While the
-//! inbox is not empty, a timer is set that starts a job if the runner is lost (P36).
+//! runner. A workflow's step handles its own report, and any other message gets a job. If the actor's class has workers,
+//! the actor is queued for them instead. While the inbox is not empty, a timer is set that starts a job if the runner is
+//! lost (P36).
 
 use super::mutants::Mutant;
 use super::rows::*;
@@ -57,7 +58,12 @@ pub fn ring(tx: &mut Tx, req: RingRequest) -> Result<Done> {
 }
 
 /// Appends a message and returns its position. The caller must save the record.
-pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64> {
+pub fn push(tx: &mut Tx, record: &mut Record, queued: Queued) -> Result<u64> {
+    push_with_runner(tx, record, queued, false)
+}
+
+/// Like [`push`]. With `continues`, the sender runs the next turn if its message is the only one.
+pub fn push_with_runner(tx: &mut Tx, record: &mut Record, mut queued: Queued, continues: bool) -> Result<u64> {
     if queued.trace.is_empty() {
         queued.trace = sdk::trace::save();
     }
@@ -71,7 +77,7 @@ pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64>
     let position = record.inbox.push();
     tx.put_at(&INBOX, &position, &queued)?;
     if record.inbox.len() == 1 {
-        schedule(tx, record, false)?;
+        schedule(tx, record, continues)?;
     }
     Ok(position)
 }
@@ -90,8 +96,8 @@ pub fn store_dead_letter(tx: &mut Tx, record: &mut Record, letter: DeadLetter) -
     tx.put_at(&DEAD_LETTERS, &record.last_dead_letter, &letter)
 }
 
-/// Decides who runs the actor's next turn: a worker, the waiting caller or a job. `continues` says that a job has
-/// committed the last turn and will run the next.
+/// Decides who runs the actor's next turn: a worker, the waiting caller or a job. `continues` says that the job which
+/// has sent this command will run it.
 pub fn schedule(tx: &mut Tx, record: &mut Record, continues: bool) -> Result<()> {
     record.wakes = 0;
     let Some(first) = tx.get_at(&INBOX, &record.inbox.first)? else { return stop(tx) };

@@ -1,5 +1,5 @@
-//! The two runners that execute an actor's turns on a node: the handler of `Call`, and a job for messages without a
-//! caller.
+//! The runners that execute an actor's turns on a node: the handler of `Call`, a job for messages without a caller, and
+//! a workflow's step that has posted its report.
 
 use super::callers::{Notice, Place};
 use super::classes::{self, WORKER};
@@ -163,17 +163,31 @@ async fn wait(
 
 /// The job that runs an actor's turns until its inbox is empty.
 pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
-    let (cx, (class, key)) = (&fresh(&job), split(&entity));
-    let _job = load::enter_job(cx, Work::Run)?;
     // A turn that a caller runs can be aborted after that caller's deadline. If the job always gave way to callers, a
     // slow turn that they keep retrying might never finish.
     let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
-    let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
+    run_turns(&fresh(&job), &entity, runners_max).await
+}
+
+/// Runs the turns that follow a step's report. If it cannot, it starts a job without waiting for the actor's timer.
+pub async fn run_after_step(cx: &Cx, entity: &str) -> Result<()> {
+    // The step before it may not have left yet, although its last turn is committed.
+    if run_turns(cx, entity, u32::MAX).await.is_err() {
+        cx.call(WakeRequest { entity: entity.into() }).await?;
+    }
+    Ok(())
+}
+
+/// Runs turns until the inbox is empty or has a new job, unless the actor has `runners_max` runners on this node.
+async fn run_turns(cx: &Cx, entity: &str, runners_max: u32) -> Result<()> {
+    let (class, key) = split(entity);
+    let _job = load::enter_job(cx, Work::Run)?;
+    let running = load::enter(cx, Work::Turn(entity.into()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
     let kept = if Mutant::KeepCode.is_on() { classes::find(cx, class).await?.map(Arc::new) } else { None };
     for turn in 1..=JOB_TURNS_MAX {
         load::admit_turn(cx, class).await?;
-        match run_turn(cx, &entity, kept.clone().map(|loaded| (loaded, String::new())), turn < JOB_TURNS_MAX).await {
+        match run_turn(cx, entity, kept.clone().map(|loaded| (loaded, String::new())), turn < JOB_TURNS_MAX).await {
             Ok(true) => {}
             Ok(false) => break,
             Err(error) => {

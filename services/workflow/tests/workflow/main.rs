@@ -4,6 +4,7 @@
 mod cancel;
 mod checkpoints;
 mod children;
+mod cost;
 mod engine;
 mod review;
 mod runs;

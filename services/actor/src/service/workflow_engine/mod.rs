@@ -4,7 +4,8 @@
 //! A run's state and rows are its [`journal`]. A [`turn`] records the waiting messages in the journal, and then
 //! *replays* the user's function: the script runs from the top with the recorded results, has no effect, and says which
 //! steps it now waits for. The commit starts a job for each new *attempt* of a [`step`]. That job replays the function
-//! as far as its step, runs the step, and posts a report. Sleeps, timeouts, back-off and expiry share one timer.
+//! as far as its step, runs the step, posts a report, and usually runs the turn that handles it. Sleeps, timeouts,
+//! back-off and expiry share one timer.
 //!
 //! Two caches keep the cost of a step from growing with the run. The node keeps the journal between turns, and the
 //! engine keeps *checkpoints* of the script, from which a replay continues. Either may be lost at any time.

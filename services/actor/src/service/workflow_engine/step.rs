@@ -15,8 +15,9 @@ use crate::api::steps::StoreResultRequest;
 use crate::api::*;
 use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
-use crate::service::{classes, inbox, load, script, spans};
+use crate::service::{classes, inbox, load, runner, script, spans};
 use futures::FutureExt;
+use futures::future::{OptionFuture, join};
 use guest::code::digest;
 use guest::effects::Effects;
 use guest::gateway::{Context, Invoker};
@@ -56,18 +57,25 @@ struct Output {
     details: Details,
 }
 
+/// An attempt that has yet to post its report.
+struct Attempted {
+    report: Json,
+    /// If the step has succeeded, its journal, whose observations are no longer needed once the report is stored.
+    finished: Option<Arc<Effects>>,
+}
+
 pub fn start(tx: &mut Tx, attempt: RunStepRequest) -> Result<()> {
     let given_up = EndStepRequest::default().entity(tx.key().into()).id(attempt.id.clone());
     tx.start(&job_name(&attempt.id), attempt, Retry::backing_off(sdk::Backoff::gradual(FIRST_WAIT), WAITS))?
         .if_failed(given_up)
 }
 
-pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
+pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<StepEnded> {
     keep_reply_briefly(tx);
-    let Some(job) = tx.job(&job_name(&req.id))? else { return Ok(Done {}) };
+    let Some(job) = tx.job(&job_name(&req.id))? else { return Ok(StepEnded::default()) };
     tx.cancel_job(&job_name(&req.id))?;
     concurrency::leave(tx, &req.id)?;
-    let Some(mut record) = tx.get(&ACTOR)? else { return Ok(Done {}) };
+    let Some(mut record) = tx.get(&ACTOR)? else { return Ok(StepEnded::default()) };
     let details = Details::deserialize(&req.report.0["details"]).unwrap_or_default();
     let report = match req.report.0.is_null() {
         true if matches!(job, JobState::Unknown(_)) => failed(StepError::unknown("the attempt was cut off")),
@@ -76,15 +84,25 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
     };
     let args = Json(json!(Args { attempt: req.id, report, details, ..Args::default() }));
     let message = Message::default().id(tx.new_id()).method(REPORT.into()).args(args);
-    inbox::push(tx, &mut record, Queued::default().message(message))?;
-    record.save(tx).map(|()| Done {})
+    inbox::push_with_runner(tx, &mut record, Queued::default().message(message), req.continues)?;
+    record.save(tx)?;
+    Ok(StepEnded { is_runner: req.continues && record.inbox.len() == 1 })
 }
 
 pub async fn run(job: Job, req: RunStepRequest) -> Result<()> {
     // The job's errors do not come from the step's code.
     job.retry_any_error();
-    let _place = load::enter_step(&job).await.ok_or_else(|| postpone(&job))?;
-    attempt(&job, req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone(&job) } else { error })
+    let place = load::enter_step(&job).await.ok_or_else(|| postpone(&job))?;
+    let attempted = attempt(&job, &req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone(&job) } else { error });
+    let Some(Attempted { report, finished }) = attempted? else { return Ok(()) };
+    let (cx, RunStepRequest { entity, id, .. }) = (&fresh(&job), req);
+    let ended =
+        store(cx, EndStepRequest::default().entity(entity.clone()).id(id).report(report).continues(true)).await?;
+    job.declare_ended();
+    drop(place);
+    let turns = OptionFuture::from(ended.is_runner.then(|| runner::run_after_step(cx, &entity).boxed()));
+    let cleanup = OptionFuture::from(finished.map(|effects| async move { effects.drop_observations().await }));
+    join(cleanup, turns).await.1.unwrap_or(Ok(()))
 }
 
 fn postpone(job: &Job) -> Error {
@@ -92,31 +110,29 @@ fn postpone(job: &Job) -> Error {
 }
 
 /// Makes a call that stores the attempt's outcome. It outlasts an overload, because the step would otherwise run again.
-async fn store<R: sdk::Request>(cx: &Cx, request: R) -> Result<()> {
+async fn store<R: sdk::Request>(cx: &Cx, request: R) -> Result<R::Response> {
     for _ in 0..STORE_RETRIES {
-        let stored = cx.call(request.clone()).await.map(drop);
-        match stored {
-            Err(error) if [429, 503, 504].contains(&error.code) && !error.is(&wire::error::reasons::STOPPING) => {
-                cx.sleep(STORE_WAIT).await;
-            }
+        match cx.call(request.clone()).await {
+            Err(error) if [429, 503, 504].contains(&error.code) && !error.is(&wire::error::reasons::STOPPING) => {}
             stored => return stored,
         }
+        cx.sleep(STORE_WAIT).await;
     }
-    cx.call(request).await.map(drop)
+    cx.call(request).await
 }
 
-async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
+/// Returns `None` if the run no longer waits for this attempt.
+async fn attempt(job: &Job, req: &RunStepRequest) -> Result<Option<Attempted>> {
     let (cx, (class, id)) = (&fresh(job), split(&req.entity));
-    let end = EndStepRequest::default().entity(req.entity.clone()).id(req.id.clone());
     let read = ReadRunRequest::default().entity(req.entity.clone()).step(req.step.clone());
     let journal = Journal::decode(cx.call(read).await?)?.unwrap_or_default();
     let is_current = |step: &&StoredStep| step.status == StepStatus::Running && step.attempt == req.id;
-    let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(()) };
+    let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(None) };
     // An attempt that may have begun on a lost node is finished, so that the code knows whether to undo it.
     let may_run = journal.is_running() && (job.is_repeated() || !journal.state.holds_back(step));
     let loaded = if may_run { versions::find(cx, class, &journal.state).await? } else { None };
     if loaded.as_ref().is_some_and(|loaded| loaded.concurrency > 0) {
-        concurrency::enter(job, &req).await?;
+        concurrency::enter(job, req).await?;
     }
     if let Some(loaded) = loaded.as_ref().filter(|_| step.policy.once) {
         // Such a step cannot wait halfway, and it may write to any service.
@@ -142,7 +158,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
             }
             Some(loaded) => {
                 let span = job.span(trace::current(), spans::of_step(class, id, &step.name));
-                let running = resume_or_replay(job, loaded, &journal, step, &req, &mut output).boxed();
+                let running = resume_or_replay(job, loaded, &journal, step, req, &mut output).boxed();
                 let report = trace::within(span.context(), running).await;
                 end_span(span, &report, &output.lines);
                 report
@@ -160,7 +176,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, output.lines).await;
     if report.error.is_some() || report.is_missed && req.number > 1 {
-        output.details.repeatable_until = retain(cx, &journal, step, &req).await;
+        output.details.repeatable_until = retain(cx, &journal, step, req).await;
     }
     output.details.retries.has_paid = report.error.is_some() && output.effects.has_paid();
     output.details.retries.warning = warnings::shortened(output.effects.warnings().join(". "));
@@ -169,11 +185,8 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     if !is_default(&output.details) {
         reported["details"] = json!(output.details);
     }
-    store(cx, end.report(Json(reported))).await?;
-    if report.error.is_none() && !report.is_missed {
-        output.effects.drop_observations().await;
-    }
-    Ok(())
+    let has_succeeded = report.error.is_none() && !report.is_missed;
+    Ok(Some(Attempted { report: Json(reported), finished: has_succeeded.then_some(output.effects) }))
 }
 
 fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
