@@ -11,6 +11,7 @@ mod node;
 mod records;
 mod turns;
 mod watchers;
+mod writes;
 
 use connection::{Connection, call, post};
 use node::{COMMITS, OPERATOR_TOKEN, READS, WRITES};
@@ -127,6 +128,7 @@ fn common_calls_stay_within_their_documented_costs() {
     });
     watchers::check(http, &token);
     records::check(http, &token);
+    writes::check(http, &token);
     stopper.stop();
     serving.join().unwrap();
 
