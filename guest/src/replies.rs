@@ -79,6 +79,12 @@ pub struct Retriable<'a, S> {
 }
 
 impl Effects {
+    /// Returns whether a successful attempt has stored its response, so that a retry would run no code.
+    #[doc(hidden)]
+    pub fn has_stored_response(&self) -> bool {
+        self.lock().is_closed
+    }
+
     /// Returns whether the attempt's last pass has made other writes than an earlier attempt.
     #[doc(hidden)]
     pub fn has_diverged(&self) -> bool {

@@ -90,7 +90,7 @@ pub(crate) struct State {
     /// Whether an earlier attempt may have given the call to a worker.
     was_delegated: bool,
     /// Whether the attempt has its final response. Work that continues after an early response is not journalled.
-    is_closed: bool,
+    pub is_closed: bool,
     /// The name of the first write that differed from that of an earlier attempt.
     conflict: Option<String>,
     /// Whether the code has been refused a write that may have taken effect. Its next write may be a fallback for it.

@@ -83,21 +83,25 @@ async fn pay(run: &Run, client: &Client) -> Result<Vec<String>, String> {
 
 async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
     let mut orders = vec![];
-    while run.goes_on() || orders.is_empty() {
-        let order = format!("event {}", orders.len());
-        let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), ..Default::default() };
-        must_succeed("an event", client.call(event).await)?;
-        orders.push(order);
-        hand_over(client, orders.len()).await?;
+    for round in (1..usize::MAX).take_while(|round| *round == 1 || run.goes_on()) {
+        // A successor has no `concurrency`, so the events that it gets together form a streak.
+        let count = if round % 4 >= 2 { 3 } else { 1 };
+        let new = Vec::from_iter((0..count).map(|n| format!("event {round}.{n}")));
+        let events =
+            new.iter().map(|order| event::News { message: order_request(order), key: String::new() }).collect();
+        let batch = event::PublishBatchRequest { topic: TOPIC.into(), events, ..Default::default() };
+        must_succeed("the events", client.call(batch).await)?;
+        orders.extend(new);
+        hand_over(client, round).await?;
         run.pause(2000).await;
     }
     Ok(orders)
 }
 
-/// After every second event, another function takes over the group of [`PAY`], or is deleted and so gives it back.
-async fn hand_over(client: &Client, events: usize) -> Result<(), String> {
-    let name = format!("successor-{}", events / 4);
-    match events % 4 {
+/// After every second round, another function takes over the group of [`PAY`], or is deleted and so gives it back.
+async fn hand_over(client: &Client, round: usize) -> Result<(), String> {
+    let name = format!("successor-{}", round / 4);
+    match round % 4 {
         1 => {
             let deploy = DeployRequest::default().context(context(&name)).name(name).runtime("js".into());
             let deploy = deploy.source(PAY.into()).topic(TOPIC.into()).group(PAY.into());

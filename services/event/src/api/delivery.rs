@@ -42,6 +42,17 @@ wire::api_types! {
         pub topic: String,
         /// The slot.
         pub slot: Slot,
+        /// What the slot has handled and not yet settled. The reply then has at most the event that follows.
+        pub handled: Option<Streak>,
+    }
+
+    /// Consecutive events that a trigger has handled one at a time, and whose results will be settled together.
+    pub struct Streak {
+        /// The attempt of the first event.
+        pub first: Attempt,
+        /// The sequence number of the last event.
+        #[schemars(transform = SEQ.on())]
+        pub last: u64,
     }
 
     /// The next attempts of a slot. Both fields are empty if there is no event, or if the slot must wait.
@@ -93,6 +104,8 @@ wire::api_types! {
         /// The least number of seconds until the next attempt.
         #[schemars(transform = OFFSET.on())]
         pub retry_after: u32,
+        /// Whether the target has stored its success, and would run no code if it got the event again.
+        pub is_stored: bool,
     }
 
     /// The result of an attempt.
@@ -103,7 +116,7 @@ wire::api_types! {
         pub report: Option<Report>,
     }
 
-    /// Records the results of the attempts that one `Peek` has returned.
+    /// Records the results of the attempts that one `Peek` has returned, or those of a streak.
     pub struct SettleRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]

@@ -9,6 +9,7 @@ mod protection;
 mod releases;
 mod retries;
 mod signature;
+mod streaks;
 mod triggers;
 mod unhandled;
 mod webhooks;

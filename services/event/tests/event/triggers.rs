@@ -42,7 +42,7 @@ pub fn batch(events: &Sandbox, name: &str) -> Vec<Running> {
         return vec![];
     };
     let slot = Slot::default().group(group.name);
-    let deliveries = events.call(PeekRequest { topic: topic(), slot: slot.clone() }).unwrap().deliveries;
+    let deliveries = events.call(PeekRequest { topic: topic(), slot: slot.clone(), handled: None }).unwrap().deliveries;
     deliveries.into_iter().map(|delivery| Running { slot: slot.clone(), delivery }).collect()
 }
 

@@ -92,7 +92,7 @@ pub async fn receive(cx: Cx, Receive { name, mut delivery, .. }: Receive<Functio
     }
     let mut kind = Report::default();
     match handle(cx, &loaded, delivery, &mut kind).await {
-        Ok(()) => Ok(Some(Report::default())),
+        Ok(()) => Ok(Some(Report::default().is_stored(kind.is_stored))),
         Err(error) if is_account_blocked(&error) || error.outcome == Outcome::NotRun => Err(error),
         Err(error) => Ok(Some(Report::failure(error.detail).is_refusal(kind.is_refusal).is_final(kind.is_final))),
     }
@@ -114,7 +114,7 @@ async fn handle(cx: &Cx, loaded: &Loaded, delivery: Delivery, kind: &mut Report)
 
 /// Runs the function with the first of a request's `forms`, and treats an error status as a failure. If the code does not
 /// repeat the writes of an earlier attempt, it gets the next form, from which that attempt may have built them. The
-/// `kind` of a failure is noted.
+/// `kind` of its failure or success is noted.
 async fn run(
     cx: &Cx,
     loaded: &Loaded,
@@ -130,6 +130,8 @@ async fn run(
         let attempt = |effects| invoke::run(cx, &context, loaded, request, Arc::clone(made.insert(effects)));
         let result = invoke::retriable(cx, origin, &context).run(attempt).await;
         let has_failed = !result.as_ref().is_ok_and(|response| response.status < 400);
+        // No attempt is made if a response is stored already.
+        kind.is_stored = made.as_ref().is_none_or(|effects| effects.has_stored_response());
         if !(has_failed && forms.peek().is_some() && made.is_some_and(|effects| effects.has_diverged())) {
             break result.inspect_err(|error| kind.is_final = retries::is_final(error))?;
         }

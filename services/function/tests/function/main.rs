@@ -5,6 +5,7 @@ mod groups;
 mod large_replies;
 mod rates;
 mod retries;
+mod streaks;
 mod triggers;
 
 use guest::engine::{Failure, HostCall, Report};

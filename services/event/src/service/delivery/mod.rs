@@ -61,11 +61,12 @@ pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-pub fn peek(view: &View, PeekRequest { topic, slot }: PeekRequest) -> Result<PeekResponse> {
-    Ok(match slot.is_of_trigger() {
-        true => PeekResponse { deliveries: triggers::attempts::next(view, &topic, &slot.stored_group())?, post: None },
-        false => PeekResponse { post: webhook::request::next(view, &topic, &slot)?, deliveries: vec![] },
-    })
+pub fn peek(view: &View, PeekRequest { topic, slot, handled }: PeekRequest) -> Result<PeekResponse> {
+    if !slot.is_of_trigger() {
+        return Ok(PeekResponse { post: webhook::request::next(view, &topic, &slot)?, deliveries: vec![] });
+    }
+    let deliveries = triggers::attempts::next(view, &topic, &slot.stored_group(), handled)?;
+    Ok(PeekResponse { deliveries, post: None })
 }
 
 pub fn settle(tx: &mut Tx, SettleRequest { topic, slot, results }: SettleRequest) -> Result<LeaveResponse> {
@@ -124,6 +125,11 @@ impl GroupTx<'_, '_> {
     /// Returns whether the group's trigger may be handling an event now.
     pub fn is_trigger_running(&self) -> Result<bool> {
         Ok(matches!(self.tx.job(&Slot::of(&self.group, "").job_name())?, Some(JobState::Running)))
+    }
+
+    /// Returns whether the group's trigger has a job, which may have handled events without settling them.
+    pub fn has_trigger_job(&self) -> Result<bool> {
+        Slot::of(&self.group, "").has_job(self.tx)
     }
 
     /// Ends the wait of a trigger's job for a consumer that no longer reads the topic.

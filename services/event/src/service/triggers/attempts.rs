@@ -2,9 +2,9 @@
 
 use super::batch::{self, is_blocked};
 use super::loops::Round;
-use super::{SUBSCRIBERS, Trigger};
+use super::{SUBSCRIBERS, Trigger, streak};
 use crate::api::*;
-use crate::delivery::{Attempt, Report};
+use crate::delivery::{Attempt, Report, Streak};
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING, Waiting};
 use crate::service::lines::READY;
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
@@ -37,15 +37,23 @@ fn first_unread(rows: &impl Read, progress: &Progress, log: &Log) -> Result<Opti
     Ok(rows.get_at(&EVENTS, &seq)?.filter(|_| seq < log.next).map(|event| (Open::new(seq, &event), event)))
 }
 
-/// Returns the attempts that the group's consumer should make now.
-pub fn next(view: &View, topic: &str, group: &String) -> Result<Vec<Delivery>> {
+/// Returns the attempts that the group's consumer should make now, or the attempt that continues its streak.
+pub fn next(view: &View, topic: &str, group: &String, handled: Option<Streak>) -> Result<Vec<Delivery>> {
     let trigger = Trigger::read(view, group)?;
     let waiting = view.get_at(&QUEUES, group)?.map_or(0, |queue| queue.waiting);
     let Some(consumer) = trigger.receiver(waiting) else { return Ok(vec![]) };
     let (progress, log) = (view.get_at(&GROUPS, group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
     let Some(head) = deliverable(view, group, &progress, &log, waiting)? else { return Ok(vec![]) };
+    let size = consumer.settings.batch_size();
+    let events = match handled {
+        None => batch::choose(view, group, &progress, &log, head, size)?,
+        Some(handled) if size == 1 && streak::may_continue(view, group, &progress, &head.0, &handled)? => {
+            Vec::from_iter(streak::following(view, group, &log, head.0.seq, handled.last, waiting)?)
+        }
+        Some(_) => vec![],
+    };
     let mut deliveries = vec![];
-    for event in batch::choose(view, group, &progress, &log, head, consumer.settings.batch_size())? {
+    for event in events {
         let gap = progress.gap && deliveries.is_empty();
         deliveries.push(delivery(view, topic, group, &trigger, consumer, event, gap)?);
     }

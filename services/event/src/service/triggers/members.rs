@@ -12,7 +12,7 @@
 //! size limit stay in the topic, until there is room or a consumer resumes.
 
 use super::attempts::head;
-use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger, batch};
+use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger, batch, streak};
 use crate::api::*;
 use crate::service::delays::DELAYS;
 use crate::service::groups::{GROUPS, GroupTx, Open};
@@ -244,7 +244,12 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             && let Some(first) = head(work.tx, &work.group, &work.progress, &work.log)?
         {
             let (seq, size) = (first.0.seq, member.settings.batch_size());
-            for (open, _) in batch::choose(work.tx, &work.group, &work.progress, &work.log, first, size)? {
+            let batch = batch::choose(work.tx, &work.group, &work.progress, &work.log, first, size)?;
+            let mut in_doubt = Vec::from_iter(batch.into_iter().map(|(open, _)| open));
+            if work.has_trigger_job()? {
+                in_doubt.extend(streak::within_reach(work.tx, &work.group, &work.progress, &work.log)?);
+            }
+            for open in in_doubt {
                 let origin = origin_of(work.tx, &work.group, open.seq)?;
                 work.protect_interrupted(&open, &origin)?;
             }

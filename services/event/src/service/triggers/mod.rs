@@ -2,7 +2,7 @@
 //!
 //! Back-off, dead letters and replay work as in any group. A trigger handles one [`batch`] at a time, and an event
 //! that waits for a retry blocks its [line](super::lines), or for a workflow all others. No event is *held*, because the
-//! group has only one [job](super::delivery).
+//! group has only one [job](super::delivery). Batches of a single event can form a [`streak`], which is settled as one.
 
 pub mod attempts;
 pub mod batch;
@@ -10,6 +10,7 @@ pub mod leftovers;
 pub mod loops;
 pub mod members;
 pub mod reservations;
+mod streak;
 pub mod transfer;
 
 use super::groups::GroupTx;
