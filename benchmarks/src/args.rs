@@ -6,13 +6,13 @@ use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-const ONLY_WHEN_NAMED: &[&str] = &["dbimport", "dbref", "dbsize", "many", "actorsize", "vectorhnsw"];
+const ONLY_WHEN_NAMED: &[&str] = &["dbimport", "dbref", "dbsize", "many", "features", "actorsize", "vectorhnsw"];
 
-/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate, workerd and nginx on this machine
+/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate, workerd, PocketBase, SQLite and nginx on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `actorsize` and `vectorhnsw`
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `features`, `actorsize` and `vectorhnsw`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(vectors::NAMES).chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
@@ -26,7 +26,8 @@ pub struct Args {
     pub rounds: usize,
     /// The number of keys on the large node of `flat`, `curves`, `dbimport` and `dbsize`; `size` uses half as many, at most a million, and
     /// `tenfold` a tenth; `restore` scales its data by the same factor; `actorsize` creates as many actors, at most a million;
-    /// the record and vector cases store as many records, at most 100,000
+    /// the record and vector cases store as many records, at most 100,000; `many` stores up to a million, `features` up to
+    /// 100,000 items in each service, and `watchref` up to 50,000
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
     /// Worker counts to use instead of each case's own, such as 1,16,64

@@ -12,6 +12,8 @@ pub struct Case {
     pub workers: &'static [usize],
     pub ours: (Kind, Work),
     pub theirs: (Kind, Work),
+    /// A peer that is compared in every run, even with `--before`.
+    pub beside: Option<Kind>,
     /// The floor (the lowest acceptable value) and the goal for the throughput ratio.
     pub target: Option<(f64, f64)>,
     /// The floor and the goal for the throughput ratio when the other side is release 0.1.2.
@@ -35,6 +37,7 @@ const fn case(id: &'static str, what: &'static str, ours: Kind, theirs: Kind, wo
         workers: &[64],
         ours: (ours, work),
         theirs: (theirs, work),
+        beside: None,
         target: None,
         target_over_release: None,
         cpu_over_release: None,
@@ -61,6 +64,10 @@ const fn far(id: &'static str, what: &'static str, work: Work) -> Case {
 impl Case {
     const fn by(self, workers: &'static [usize]) -> Case {
         Case { workers, ..self }
+    }
+
+    const fn beside(self, peer: Kind) -> Case {
+        Case { beside: Some(peer), ..self }
     }
 
     const fn aim(self, floor: f64, goal: f64) -> Case {
@@ -97,7 +104,7 @@ pub const CASES: &[Case] = &[
     case("t1same", "transfers", Rpc(1), PostgresLedger, Work::Transfer),
     case("t1r", "transfers", Rpc(1), Redis, Work::Transfer),
     case("dbtx", "orders", Rpc(1), Postgres, Work::Order { databases: 1 }).aim(1.0, 2.0),
-    records("dbcreate", "new records", RecordCall::Create).aim_cpu(0.8, 0.55),
+    records("dbcreate", "new records", RecordCall::Create).beside(PocketBase).aim_cpu(0.8, 0.55),
     records("dbget", "records by id", RecordCall::Get).aim_cpu(0.65, 0.45),
     records("dbpage", "pages of 25", RecordCall::Page).aim_cpu(0.5, 0.3),
     records("dbsort", "pages of 25, filtered and sorted", RecordCall::SortedPage).aim_cpu(0.5, 0.3),
@@ -129,7 +136,7 @@ pub const CASES: &[Case] = &[
     web("upload", "uploads of 8 MiB", Content::File, Work::Upload),
     far("downloadfar", "downloads of 8 MiB, 3 nodes 30 ms apart", Work::Download),
     far("uploadfar", "uploads of 8 MiB, 3 nodes 30 ms apart", Work::Upload),
-    case("functions", "a trivial function", Functions, Workerd, TRIVIAL).by(&[16]).aim_cpu(0.5, 0.25),
+    case("functions", "a trivial function", Functions, Workerd, TRIVIAL).by(&[16]).beside(Workerd).aim_cpu(0.5, 0.25),
     Case {
         ours: (Scripts, Work::Invoke),
         ..case("fncall", "function.Call with a request id", Functions, Functions, TRIVIAL).by(&[16])

@@ -8,6 +8,7 @@ use crate::processes::until;
 use crate::report::Comparison;
 use crate::stores::{self, Kind, Store};
 use anyhow::{Context, Result};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// A round in which other processes used more than this share of the machine is run again, at most `TRIES` times.
@@ -21,11 +22,22 @@ const LONG: Duration = Duration::from_secs(60);
 const LONG_QUICK: Duration = Duration::from_secs(10);
 const LONG_QUICK_KEYS: u64 = 200_000;
 
-pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> {
+pub async fn run(bench: &Bench, case: &Case) -> Result<Vec<Comparison>> {
+    let before = bench.args.before.as_deref();
+    let mut compared = against(bench, case, case.theirs, before).await?;
+    if let Some(peer) = case.beside.filter(|&peer| before.is_some() || peer != case.theirs.0) {
+        compared.extend(against(bench, case, (peer, case.ours.1), None).await?);
+    }
+    Ok(compared)
+}
+
+/// Compares Commons with the build `before` if there is one, and otherwise with `theirs`.
+async fn against(bench: &Bench, case: &Case, theirs: (Kind, Work), before: Option<&Path>) -> Result<Vec<Comparison>> {
     let (args, binary) = (&bench.args, stores::binary()?);
-    let (theirs, their_binary, peer) = match &args.before {
+    let is_release = args.released && before.is_some();
+    let (theirs, their_binary, peer) = match before {
         Some(before) => (case.ours, before, "before".into()),
-        None => (case.theirs, &binary, case.theirs.0.to_string()),
+        None => (theirs, binary.as_path(), theirs.0.to_string()),
     };
     let mut sides = [
         (Store::start(bench, case.ours.0, &binary).await?, case.ours.1),
@@ -50,11 +62,10 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
                 if case.is_long { long_round(bench, store, load).await } else { round(bench, store, load).await };
             rounds[side].push(round?);
         }
-        let target =
-            if args.released { case.target_over_release } else { case.target.filter(|_| args.before.is_none()) };
+        let target = if is_release { case.target_over_release } else { case.target.filter(|_| before.is_none()) };
         let target = target.filter(|_| args.rate.is_none());
-        let cpu_target = case.cpu_over_release.filter(|_| args.released && args.rate.is_none());
-        let ranked = !matches!(theirs, (Kind::JetStream, _) | (Kind::Nginx(_), Work::Upload));
+        let cpu_target = case.cpu_over_release.filter(|_| is_release && args.rate.is_none());
+        let ranked = !matches!(theirs, (Kind::JetStream | Kind::PocketBase, _) | (Kind::Nginx(_), Work::Upload));
         compared.push(Comparison {
             id: case.id,
             what: case.what,

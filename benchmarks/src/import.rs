@@ -5,11 +5,11 @@
 use crate::Bench;
 use crate::load;
 use crate::report::{Figure, figure};
+use crate::stores::sqlite::write_csv;
 use crate::stores::{Commons, records};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
-use std::io::{BufWriter, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -30,12 +30,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let table = json!({"schema": {"properties": {"score": {"type": "integer"}, "title": {"type": "string"}}}});
     client.call_json("db", "SetSchema", &json!({"database": "app", "tables": {"rust": table, "csv": table}})).await?;
     let (rows, path) = (bench.args.keys / BATCH * BATCH, bench.scratch.path().join("tasks.csv"));
-    let mut file = BufWriter::new(std::fs::File::create(&path)?);
-    writeln!(file, "owner,status,score,title")?;
-    for task in (0..rows).map(|n| records::task("ann", n)) {
-        writeln!(file, "{},{},{},{}", task["owner"], task["status"], task["score"], task["title"])?;
-    }
-    file.flush()?;
+    write_csv(&path, &["owner", "status", "score", "title"], (0..rows).map(|n| records::task("ann", n)))?;
 
     let writer = async |number: u64| {
         for first in (number..rows / BATCH).step_by(WRITERS as usize).map(|batch| batch * BATCH) {

@@ -49,6 +49,11 @@ impl CpuTime {
         CpuTime::of(std::process::id())
     }
 
+    /// Returns the CPU time of the children for which this program has waited.
+    pub fn of_own_children() -> Result<CpuTime> {
+        CpuTime::read(std::process::id(), 16)
+    }
+
     pub fn since(self, before: CpuTime) -> CpuTime {
         CpuTime { user: self.user.saturating_sub(before.user), system: self.system.saturating_sub(before.system) }
     }

@@ -27,11 +27,13 @@
 mod args;
 mod cases;
 mod cgroup;
+mod commits;
 mod compare;
 mod curves;
 mod database;
 mod disk;
 mod endpoint;
+mod features;
 mod figures;
 mod flood;
 mod functions;
@@ -52,6 +54,7 @@ mod stores;
 mod timers;
 mod trigger;
 mod vectors;
+mod watch;
 mod worker;
 
 use anyhow::{Context, Result};

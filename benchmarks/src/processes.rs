@@ -1,5 +1,6 @@
 //! Runs stores as child processes. Each has its own directory and port, is stopped by pid, and ends with this program.
 
+use crate::machine::CpuTime;
 use anyhow::{Context, Result, bail};
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -102,6 +103,16 @@ impl Process {
         let threads = fs::read_dir(format!("/proc/{}/task", self.pid())).into_iter().flatten().flatten();
         let children: String = threads.flat_map(|thread| fs::read_to_string(thread.path().join("children"))).collect();
         children.split_whitespace().flat_map(str::parse).chain([self.pid()]).collect()
+    }
+
+    /// Returns the CPU time of the process and of its children, including those that have exited.
+    pub fn cpu_time(&self) -> Duration {
+        self.family().into_iter().flat_map(CpuTime::with_children).sum()
+    }
+
+    /// Returns the milliseconds of CPU time since an earlier reading of [`Process::cpu_time`].
+    pub fn cpu_ms_since(&self, before: Duration) -> f64 {
+        self.cpu_time().saturating_sub(before).as_secs_f64() * 1e3
     }
 
     /// Waits until the process listens at `at`, or returns an error that explains why it did not start.

@@ -77,6 +77,8 @@ pub const POSTGRESQL: Package =
     Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() };
 pub const NATS: Package =
     Package { name: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() };
+pub const SQLITE: Package =
+    Package { name: "sqlite3", why: "is benchmarked against Commons", present: || on_path("sqlite3") };
 pub const WORDNET: Package = Package {
     name: "wordnet-base",
     why: "has the texts whose embeddings the benchmarks search",

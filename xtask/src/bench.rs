@@ -16,8 +16,11 @@ const POSTGRESQL: &[&str] = &["postgresql=18.6", "pgvector=0.8.1"];
 const SWITCHES: [&str; 6] = ["--quick", "--released", "--database", "--no-preload", "--no-caps", "--busy"];
 
 pub fn run(args: &[String]) -> Result<()> {
-    // `--before` compares two builds of the node, so it needs none of the comparison systems.
-    let mut peers = if args.iter().any(|arg| arg == "--before") { Vec::new() } else { install_peers()? };
+    let mut peers = install_constant_peers()?;
+    // With `--before`, another build of the node takes the place of the other systems.
+    if !args.iter().any(|arg| arg == "--before") {
+        peers.extend(install_peers()?);
+    }
     let mut args = args.to_vec();
     if chooses_vectors(&args) {
         match tools::conda("postgresql", POSTGRESQL, |_| Ok(()))? {
@@ -55,10 +58,19 @@ fn embeddings() -> Result<PathBuf> {
     Ok(dir.join(FILE))
 }
 
-/// Installs the comparison systems, and returns the directories of those that came from conda-forge and npm.
+/// Installs the comparison systems that also run with `--before`, and returns the directories of PocketBase and workerd.
+fn install_constant_peers() -> Result<Vec<PathBuf>> {
+    apt::install(&[apt::COMPILER, &[apt::PIP, apt::NODE, apt::NPM, apt::SQLITE]].concat())?;
+    let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "64" };
+    Ok(vec![
+        tools::pip("pocketbase", "benchmarks/pocketbase/requirements.txt")?.join("bin"),
+        tools::npm("workerd", "benchmarks/workerd")?.join(format!("@cloudflare/workerd-linux-{cpu}/bin")),
+    ])
+}
+
+/// Installs the other comparison systems, and returns the directories of those that came from conda-forge and npm.
 fn install_peers() -> Result<Vec<PathBuf>> {
-    let packages = [apt::PIP, apt::ETCD, apt::NATS, apt::NGINX, apt::NODE, apt::NPM, apt::IPROUTE];
-    apt::install(&[apt::COMPILER, &packages].concat())?;
+    apt::install(&[apt::ETCD, apt::NATS, apt::NGINX, apt::IPROUTE])?;
     let (mut directories, mut from_debian) = (Vec::new(), Vec::new());
     for (name, packages, fallback) in NEWER_PEERS {
         match tools::conda(name, packages, |_| Ok(()))? {
@@ -70,8 +82,6 @@ fn install_peers() -> Result<Vec<PathBuf>> {
     let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "x64" };
     directories
         .push(tools::npm("restate", "benchmarks/restate")?.join(format!("@restatedev/restate-server-linux-{cpu}/bin")));
-    let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "64" };
-    directories.push(tools::npm("workerd", "benchmarks/workerd")?.join(format!("@cloudflare/workerd-linux-{cpu}/bin")));
     Ok(directories)
 }
 

@@ -3,7 +3,7 @@
 
 use super::exchange::{Exchange, find};
 use crate::load::{Function, Writer};
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -12,11 +12,15 @@ use tokio::net::{TcpStream, UnixStream};
 
 /// The status with which nginx confirms that it has replaced a file.
 const NO_CONTENT: &[u8] = b"HTTP/1.1 204 ";
+/// The header with which PocketBase sends a long reply.
+const CHUNKED: &[u8] = b"\r\nTransfer-Encoding: chunked";
 
 pub struct Http<S = TcpStream> {
     exchange: Exchange<S>,
     /// The fixed part of a request's head, from after the path up to the value of `Content-Length`.
     head: String,
+    /// The body of the last reply that came in chunks.
+    joined: Vec<u8>,
 }
 
 fn head(token: &str) -> String {
@@ -26,7 +30,7 @@ fn head(token: &str) -> String {
 
 impl Http {
     pub async fn connect(at: SocketAddr, token: &str) -> Result<Http> {
-        Ok(Http { exchange: Exchange::connect(at).await?, head: head(token) })
+        Ok(Http { exchange: Exchange::connect(at).await?, head: head(token), joined: Vec::new() })
     }
 
     pub fn use_token(&mut self, token: &str) {
@@ -42,7 +46,7 @@ impl Http<UnixStream> {
     pub async fn connect_unix(path: &Path) -> Result<Http<UnixStream>> {
         let stream =
             UnixStream::connect(path).await.with_context(|| format!("cannot connect to {}", path.display()))?;
-        Ok(Http { exchange: Exchange::over(stream), head: head("") })
+        Ok(Http { exchange: Exchange::over(stream), head: head(""), joined: Vec::new() })
     }
 }
 
@@ -83,7 +87,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
     }
 
     async fn reply(&mut self) -> Result<&[u8]> {
-        body_of(self.exchange.run(whole).await?)
+        let reply = self.exchange.run(whole).await?;
+        let body = body_of(reply)?;
+        if find(&reply[..reply.len() - body.len()], CHUNKED).is_none() {
+            return Ok(body);
+        }
+        self.joined = chunks(body)?.context("the reply's chunks are incomplete")?.0.concat();
+        Ok(&self.joined)
     }
 }
 
@@ -135,9 +145,30 @@ fn whole(input: &[u8]) -> Result<Option<usize>> {
         .lines()
         .filter_map(|line| line.split_once(':'))
         .find_map(|(name, value)| name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>()));
-    let Some(length) = length else { bail!("the reply has no Content-Length: {text}") };
+    let Some(length) = length else {
+        ensure!(find(text.as_bytes(), CHUNKED).is_some(), "the reply has no Content-Length: {text}");
+        return Ok(chunks(&input[head + 4..])?.map(|(_, length)| head + 4 + length));
+    };
     let all = head + 4 + length?;
     Ok((input.len() >= all).then_some(all))
+}
+
+/// Returns the chunks of a body and the length of their encoding, or `None` if the last one has not arrived yet.
+fn chunks(body: &[u8]) -> Result<Option<(Vec<&[u8]>, usize)>> {
+    let (mut chunks, mut at) = (Vec::new(), 0);
+    while let Some(digits) = body.get(at..).and_then(|rest| find(rest, b"\r\n")) {
+        let length = usize::from_str_radix(str::from_utf8(&body[at..at + digits])?, 16)?;
+        let start = at + digits + 2;
+        at = start + length + 2;
+        if at > body.len() {
+            break;
+        }
+        if length == 0 {
+            return Ok(Some((chunks, at)));
+        }
+        chunks.push(&body[start..start + length]);
+    }
+    Ok(None)
 }
 
 #[cfg(test)]
@@ -146,9 +177,13 @@ mod tests {
 
     #[test]
     fn a_reply_is_complete_only_once_its_last_byte_has_arrived() {
-        let reply = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
-        assert_eq!(whole(reply).unwrap(), Some(reply.len()));
-        assert!((0..reply.len()).all(|end| whole(&reply[..end]).unwrap().is_none()));
-        assert!(whole(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n").is_err());
+        let plain = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}".as_slice();
+        let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n1\r\n}\r\n0\r\n\r\n";
+        for reply in [plain, chunked] {
+            assert_eq!(whole(reply).unwrap(), Some(reply.len()));
+            assert!((0..reply.len()).all(|end| whole(&reply[..end]).unwrap().is_none()));
+        }
+        assert_eq!(chunks(body_of(chunked).unwrap()).unwrap().unwrap().0.concat(), b"{}");
+        assert!(whole(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n").is_err());
     }
 }

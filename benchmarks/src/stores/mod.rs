@@ -4,6 +4,7 @@
 //! competes for CPU time with the store on the same machine.
 
 pub mod actors;
+pub mod call;
 mod commons;
 mod content;
 mod delay;
@@ -14,6 +15,7 @@ mod http;
 mod jetstream;
 mod nginx;
 mod pipeline;
+pub mod pocketbase;
 pub mod postgres;
 pub mod records;
 mod redis;
@@ -21,6 +23,8 @@ mod redis_protocol;
 mod restate;
 mod rpc;
 mod served;
+mod setup;
+pub mod sqlite;
 pub mod trio;
 pub mod watchers;
 mod workerd;
@@ -35,6 +39,7 @@ use crate::processes::Process;
 use anyhow::{Result, bail};
 use content::Resource;
 use futures::future::try_join_all;
+use pocketbase::PocketBase;
 use serde_json::{Value, json};
 use std::fmt;
 use std::path::Path;
@@ -84,6 +89,8 @@ pub enum Kind {
     CappedServed(usize),
     Restate,
     Workerd,
+    /// PocketBase with the table of `Records`, called by a signed-in user.
+    PocketBase,
     Nginx(Content),
     /// Redis with a connection for each worker.
     Redis,
@@ -112,6 +119,7 @@ impl fmt::Display for Kind {
             Kind::Scripts | Kind::Functions => "our function",
             Kind::Package => "our package",
             Kind::Workerd => "workerd",
+            Kind::PocketBase => "pocketbase",
             Kind::Worker | Kind::CappedWorkers(1) | Kind::Served | Kind::CappedServed(1) => "one worker",
             Kind::CappedWorkers(_) | Kind::CappedServed(_) => "workers",
             Kind::Restate => "restate",
@@ -137,6 +145,7 @@ pub enum Store {
     Actors(actors::Actors),
     Served(served::Served),
     Workerd(workerd::Workerd),
+    PocketBase(PocketBase),
     Restate(restate::Restate),
     Redis(redis::Redis),
     RedisPipelined(redis::Redis),
@@ -172,6 +181,7 @@ impl Store {
             }
             Kind::Functions => Store::Functions(functions::start(bench, binary).await?),
             Kind::Workerd => Store::Workerd(workerd::Workerd::start(&bench.scratch).await?),
+            Kind::PocketBase => Store::PocketBase(PocketBase::with_tasks(bench, records::count(bench)).await?),
             Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
             Kind::Package => Store::Actors(actors::Actors::with_package(bench, binary).await?),
             Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),
@@ -245,6 +255,9 @@ impl Store {
             Store::Workerd(peer) => {
                 load::round(try_join_all(each.map(|_| peer.caller())).await?, load, &[peer.process.pid()], device).await
             }
+            Store::PocketBase(peer) => {
+                load::round(try_join_all(each.map(|_| peer.caller())).await?, load, &[peer.process.pid()], device).await
+            }
             Store::Actors(ours) => {
                 load::round(try_join_all(each.map(|_| ours.caller())).await?, load, &ours.pids(), device).await
             }
@@ -284,6 +297,8 @@ pub fn versions() -> Value {
         "etcd": of("etcd"),
         "restate": restate::server().ok().and_then(|server| of(server.to_str()?)),
         "workerd": of("workerd"),
+        "pocketbase": of("pocketbase"),
+        "sqlite": of("sqlite3"),
         "nginx": nginx::version(),
         "nats": of("/usr/sbin/nats-server"),
     })

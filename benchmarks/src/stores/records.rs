@@ -43,7 +43,7 @@ impl Records {
     /// filter by owner.
     pub async fn start(bench: &Bench, binary: &Path, is_end_user: bool) -> Result<Records> {
         let commons = Commons::start(bench, binary, 1).await?;
-        Records::fill(commons, bench.args.keys.min(RECORDS_MAX), is_end_user).await
+        Records::fill(commons, count(bench), is_end_user).await
     }
 
     /// Starts three nodes. The calls use an ordinary token, and go to a node with this role.
@@ -61,10 +61,7 @@ impl Records {
         call("CreateIndex", json!({"table": table, "field": "owner"})).await?;
         call("CreateIndex", json!({"table": table, "fields": ["owner", "status", "score"]})).await?;
         for first in (0..records / BATCH).map(|batch| batch * BATCH) {
-            let write = |n: u64| {
-                let of = if n.is_multiple_of(OWNERS) { owner.clone() } else { format!("user-{}", n % OWNERS) };
-                json!({"id": format!("t{n}"), "record": task(&of, n)})
-            };
+            let write = |n: u64| json!({"id": format!("t{n}"), "record": task(&owner_of(n, &owner), n)});
             call("Batch", json!({"table": table, "writes": (first..first + BATCH).map(write).collect::<Value>()}))
                 .await?;
         }
@@ -88,7 +85,7 @@ impl Records {
         let projects = owned_projects * OWNERS;
         for (table, count) in [("app/projects", projects), ("app/tasks", projects * TASKS_PER_PROJECT)] {
             let write = |n: u64| {
-                let of = if n.is_multiple_of(OWNERS) { owner.clone() } else { format!("user-{}", n % OWNERS) };
+                let of = owner_of(n, &owner);
                 if table == "app/projects" {
                     return json!({"id": format!("p{n}"), "record": {"owner": of, "name": format!("Project {n}")}});
                 }
@@ -119,6 +116,16 @@ impl Records {
         };
         try_join_all((0..count).map(writer)).await
     }
+}
+
+/// Returns the number of tasks on one node.
+pub fn count(bench: &Bench) -> u64 {
+    bench.args.keys.min(RECORDS_MAX)
+}
+
+/// Returns the owner of the task with the number `n`.
+pub fn owner_of(n: u64, user: &str) -> String {
+    if n.is_multiple_of(OWNERS) { user.into() } else { format!("user-{}", n % OWNERS) }
 }
 
 pub fn task(owner: &str, n: u64) -> Value {

@@ -22,13 +22,13 @@ pub struct Caller(Http);
 impl Served {
     pub async fn start(bench: &Bench, binary: &Path, count: usize, is_capped: bool) -> Result<Served> {
         let commons = Commons::start(bench, binary, 1).await?;
-        let installer = commons.client(&token(&commons, "package").await?).await?;
+        let installer = commons.client(&commons.create_token(&["package"]).await?).await?;
         let endpoint = json!({"reads": true, "response": {"properties": {"done": {"type": "boolean"}}}});
         let interface = json!({"workers": true, "endpoints": {"Ping": endpoint, "Compute": endpoint}});
         for step in ["Prepare", "Activate"] {
             installer.call_json("package", step, &json!({"name": worker::PACKAGE, "interface": interface})).await?;
         }
-        let token = token(&commons, &format!("{}:serve", worker::PACKAGE)).await?;
+        let token = commons.create_token(&[&format!("{}:serve", worker::PACKAGE)]).await?;
         let workers = start_workers(bench, &commons, worker::ENDPOINTS_FLAG, &token, count, is_capped)?;
         let connected = until(async || {
             let listed = installer.call_json("package", "Workers", &json!({"name": worker::PACKAGE})).await?;
@@ -45,12 +45,6 @@ impl Served {
     pub async fn caller(&self) -> Result<Caller> {
         self.commons.http().await.map(Caller)
     }
-}
-
-async fn token(commons: &Commons, scope: &str) -> Result<String> {
-    let root = commons.client(&commons.token).await?;
-    let made = root.call_json("account", "CreateToken", &json!({"account": "bench", "scopes": [scope]})).await?;
-    Ok(made["secret"].as_str().context("the reply has no token")?.into())
 }
 
 impl Caller {

@@ -9,6 +9,7 @@ use crate::load::{RecordCall, Writer};
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
@@ -35,7 +36,8 @@ pub struct WatchedWriter {
     users: Vec<(User, Stream)>,
 }
 
-struct Stream(Lines<BufReader<TcpStream>>);
+/// The items of one `db.Watch`.
+pub struct Stream(Lines<BufReader<TcpStream>>);
 
 impl Watchers {
     pub async fn start(bench: &Bench, binary: &Path) -> Result<Watchers> {
@@ -64,8 +66,14 @@ impl Watchers {
     }
 
     async fn watch(&self, user: &User) -> Result<Stream> {
-        let (at, token) = (self.records.commons.nodes[0].http, &user.token);
-        let body = json!({"table": self.records.table, "records": true}).to_string();
+        let request = json!({"table": self.records.table, "records": true});
+        Stream::open(self.records.commons.nodes[0].http, &user.token, &request).await
+    }
+}
+
+impl Stream {
+    pub async fn open(at: SocketAddr, token: &str, request: &Value) -> Result<Stream> {
+        let body = request.to_string();
         // The response to HTTP/1.0 has no chunks, so each line of its body is an item.
         let request = format!(
             "POST /v1/db/Watch HTTP/1.0\r\nHost: {at}\r\nAuthorization: Bearer {token}\r\n\
@@ -79,10 +87,13 @@ impl Watchers {
         ensure!(status.ends_with("200 OK"), "db.Watch answered {status}");
         Ok(Stream(lines))
     }
-}
 
-impl Stream {
-    async fn next_change(&mut self) -> Result<Value> {
+    /// Returns the next item that is not a `sync`.
+    pub async fn next_change(&mut self) -> Result<Value> {
+        tokio::time::timeout(DELIVERED_WITHIN, self.read_change()).await.context("LOST: a change")?
+    }
+
+    async fn read_change(&mut self) -> Result<Value> {
         while let Some(line) = self.0.next_line().await? {
             if line.starts_with('{') && !line.contains(r#""op":"sync""#) {
                 return Ok(serde_json::from_str(&line)?);
@@ -100,7 +111,7 @@ impl Writer for WatchedWriter {
         self.http.use_token(&user.token);
         let created: Value =
             serde_json::from_slice(self.http.post_once("/v1/db/Create", rand::random(), &request).await?)?;
-        let item = tokio::time::timeout(DELIVERED_WITHIN, stream.next_change()).await.context("LOST: a change")??;
+        let item = stream.next_change().await?;
         ensure!(item["id"] == created["id"] && item["record"]["owner"] == user.id, "{created} arrived as {item}");
         Ok(())
     }
