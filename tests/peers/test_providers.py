@@ -1,5 +1,6 @@
 """The provider layer and the settings on a cluster of real nodes, with `stock` and a provider that misbehaves."""
 
+import gzip
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -62,4 +63,5 @@ class Providers(PeerTest):
         self.assertNotIn(KEY, f"{seen} {metrics}")
         # The folder holds the export, and the logs and data directories of both nodes.
         leaks = [path for path in self.folder.rglob("*") if path.is_file() and KEY.encode() in path.read_bytes()]
+        leaks += [path for path in export.rglob("*.gz") if KEY.encode() in gzip.decompress(path.read_bytes())]
         self.assertEqual(leaks, [])

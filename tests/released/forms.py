@@ -1,5 +1,6 @@
 """Runs a binary on one form of a recording: `one-node`, `three-nodes`, `backup` or `export`."""
 
+import gzip
 import json
 import subprocess
 import tarfile
@@ -51,9 +52,10 @@ def report(binary: str, root: Path) -> str:
 def read_rows(export: Path) -> list[Json]:
     """Returns the rows of an export and its installations. Each gets the fields `folder` and `service`."""
     rows = []
-    for file in sorted(export.rglob("rows.jsonl")):
+    for file in sorted(export.rglob("rows.jsonl*")):
         place = {"folder": str(file.parent.parent.relative_to(export)), "service": file.parent.name}
-        rows += [place | json.loads(line) for line in file.read_text(encoding="utf-8").split("\n") if line]
+        content = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
+        rows += [place | json.loads(line) for line in content.split(b"\n") if line]
     return rows
 
 

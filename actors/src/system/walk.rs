@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Order, Rows, keys};
+use std::ops::Range;
 
 /// A step ends once its rows add up to this many bytes, so that its result fits into a frame and its deletions fit into
 /// a log entry.
@@ -20,14 +21,30 @@ pub(crate) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Err
 /// needed.
 pub(crate) fn walk(
     rows: &dyn Rows,
-    mut prefixes: Vec<Vec<u8>>,
+    prefixes: Vec<Vec<u8>>,
     from: &[u8],
     visit: Visit<'_>,
 ) -> Result<Option<wire::Bytes>, Error> {
-    prefixes.sort();
+    walk_ranges(rows, prefixes.into_iter().map(range_below).collect(), from, visit)
+}
+
+/// Returns the range of the keys that have a prefix.
+pub(crate) fn range_below(prefix: Vec<u8>) -> Range<Vec<u8>> {
+    let end = keys::successor(&prefix);
+    prefix..end
+}
+
+/// Works like [`walk`], for any ranges of keys.
+pub(crate) fn walk_ranges(
+    rows: &dyn Rows,
+    mut ranges: Vec<Range<Vec<u8>>>,
+    from: &[u8],
+    visit: Visit<'_>,
+) -> Result<Option<wire::Bytes>, Error> {
+    ranges.sort_by(|one, other| one.start.cmp(&other.start));
     let (mut spent, mut scan_size) = (0, SMALL_SCAN);
-    for prefix in prefixes {
-        let (mut at, end) = (from.max(&prefix).to_vec(), keys::successor(&prefix));
+    for Range { start, end } in ranges {
+        let mut at = from.max(&start).to_vec();
         while at < end {
             let found = rows.scan(&at, &end, Order::Ascending, scan_size)?;
             let is_exhausted = found.len() < scan_size;

@@ -212,7 +212,7 @@ fn key_only(call: &Call) -> Result<Option<Value>, Error> {
 /// Records only the first export call for each service in the audit log, and never its rows or keys. The same holds for
 /// imports.
 fn first_export(call: &Call) -> Result<Option<Value>, Error> {
-    let ExportRequest { account, service, cursor } = decode(&call.body)?;
+    let ExportRequest { account, service, cursor, .. } = decode(&call.body)?;
     Ok(cursor.is_empty().then(|| json!({ "account": account, "service": service })))
 }
 

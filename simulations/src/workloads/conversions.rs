@@ -1,7 +1,8 @@
 //! Two clients run the same conversions while a third writes to the table and leaders are lost.
 //!
 //! In the end, every record must have its last acknowledged value, converted exactly once by each conversion. The
-//! database is then restored, which must undo only the record of a later migration.
+//! database is then restored without its index entries, which are rebuilt. That must undo only the record of a later
+//! migration.
 
 use super::transactions::typed;
 use super::{must_succeed, violation};
@@ -9,6 +10,7 @@ use crate::run::{Client, Run};
 use actors::system::account_data::{ExportRequest, ImportRequest};
 use actors::system::losses::{AUDIT_PENDING, LossesRequest};
 use serde_json::{Value, json};
+use services::db::internals::inner::RebuildIndexesRequest;
 use services::db::*;
 use std::collections::BTreeMap;
 
@@ -34,6 +36,10 @@ pub async fn run(run: Run) -> Result<(), String> {
         if found.len() != written.len() || !expected.all(|record| found.contains(&record)) {
             return violation(format!("a conversion is not exact: wrote {written:?}, found {found:?}"));
         }
+        for id in written.keys() {
+            let request = typed::<GetRequest>(json!({"table": table, "id": id}));
+            must_succeed("a read through the rebuilt index", client.call(request).await)?;
+        }
         must_succeed("a drop", client.call(DropDatabaseRequest::default().database(database)).await)?;
         run.pause(500).await;
         round += 1;
@@ -46,7 +52,8 @@ async fn restore_between_migrations(run: &Run, database: &str) -> Result<(), Str
     let client = run.client(run.account());
     let record = |name: &str| RecordMigrationRequest::default().database(database.into()).name(name.into());
     must_succeed("a migration", client.call(record("first")).await)?;
-    let mut export = ExportRequest { account: run.account().into(), service: "db".into(), cursor: String::new() };
+    let (account, without_tables) = (run.account().into(), vec!["entries".into()]);
+    let mut export = ExportRequest { account, service: "db".into(), cursor: String::new(), without_tables };
     let mut rows = vec![];
     let point = loop {
         let page = must_succeed("an export", client.call(export.clone()).await)?;
@@ -71,6 +78,11 @@ async fn restore_between_migrations(run: &Run, database: &str) -> Result<(), Str
         imported = client.call(import.clone()).await;
     }
     must_succeed("an import", imported)?;
+    let mut next = Some(0);
+    while let Some(after) = next {
+        let rebuild = RebuildIndexesRequest::default().part(format!("{database}/items")).after(after);
+        next = must_succeed("a rebuild", client.call_internal(rebuild).await)?.next;
+    }
     let finish = FinishDatabaseRestoreRequest::default().database(database.into());
     must_succeed("the end of a restore", client.call_internal(finish).await)?;
     match check_migrations(&client, database, &["first"]).await? {

@@ -111,7 +111,10 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
     let loads = [(start_background_load(&old).await?, from), (start_background_load(&new).await?, to)];
 
     cli(from, "export --account acme", dir)?;
-    let files = tests::place::contents(dir)?;
+    let mut files = tests::place::contents(dir)?;
+    for (path, content) in files.iter_mut().filter(|(path, _)| path.ends_with("rows.jsonl.gz")) {
+        *content = read_rows(path)?.into_bytes();
+    }
     let has = |text: &str| files.values().any(|file| String::from_utf8_lossy(file).contains(text));
     assert!(has(r#""reference":"rent""#) && !has(SECRET) && !has("neighbour"));
     assert!(std::fs::read(dir.join("file/blobs/1"))? == film());
@@ -178,7 +181,7 @@ async fn exports_and_imports_that_would_lose_or_mix_data_are_rejected_before_any
 
     call(&acme, "cache/Set", json!({"key": "later", "value": "1"})).await?;
     let keys = async || anyhow::Ok(call(&acme, "cache/ListKeys", json!({})).await?["keys"].clone());
-    for file in ["file/blobs/1", "url/rows.jsonl"].map(|file| dir.join(file)) {
+    for file in ["file/blobs/1", "url/rows.jsonl.gz"].map(|file| dir.join(file)) {
         let whole = std::fs::read(&file)?;
         std::fs::write(&file, [b" ", &whole[..]].concat())?;
         assert_refused(cli(node, "import --account acme --replace", dir), "checksum");
@@ -362,10 +365,14 @@ async fn run_examples(http: &Http) -> Result<Vec<String>> {
     Ok(failures)
 }
 
+fn read_rows(path: &Path) -> Result<String> {
+    Ok(std::io::read_to_string(flate2::read::GzDecoder::new(std::fs::File::open(path)?))?)
+}
+
 /// Returns a service's exported rows and timers, except for the rows that expire before `until_ns`.
 fn exported_rows(dir: &Path, service: &str, until_ns: u64) -> Result<BTreeSet<String>> {
     let mut rows = BTreeSet::new();
-    for line in std::fs::read_to_string(dir.join(service).join("rows.jsonl")).unwrap_or_default().lines() {
+    for line in read_rows(&dir.join(service).join("rows.jsonl.gz")).unwrap_or_default().lines() {
         let row: Value = serde_json::from_str(line)?;
         if row["table"] == "~timers" || row["due_ns"].as_u64().is_none_or(|due_ns| due_ns > until_ns) {
             rows.insert(line.to_string());

@@ -20,6 +20,7 @@ pub const ACCOUNT_BUSY: Reason = Reason::conflict("account_busy");
 pub const NOT_EMPTY: Reason = Reason::conflict("not_empty");
 
 pub(super) const ROWS: Bound = Bound::items(0, ROWS_MAX);
+const TABLES: Bound = Bound::items(0, 100).each(&NAME);
 
 /// Count the rows and bytes that an account stores, by service. This reads every row of the account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -85,6 +86,9 @@ pub struct ExportRequest {
     pub service: String,
     /// the cursor of the previous page
     pub cursor: String,
+    /// the service's tables whose rows are left out
+    #[schemars(transform = TABLES.on())]
+    pub without_tables: Vec<String>,
 }
 
 /// A page of rows, from one snapshot of one group.

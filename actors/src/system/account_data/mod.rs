@@ -54,7 +54,8 @@ enum Task {
     CountRows,
     /// Counts the undelivered messages from or to this service. An empty name means any service.
     CountMessages(String),
-    Export(String),
+    /// Exports the rows of this service, except for those of these tables.
+    Export(String, Vec<String>),
     Erase,
     /// Imports rows. The request id makes the import take effect only once, because a timer that is imported twice
     /// would fire twice.
@@ -172,7 +173,8 @@ impl<'a> AccountTasks<'a> {
 
     async fn export_page(&self, request: &ExportRequest) -> Result<ExportResponse, Error> {
         let under_way = request.cursor.is_empty() && self.has_messages(&request.service).await?;
-        let (step, cursor) = self.page(Task::Export(request.service.clone()), &request.cursor).await?;
+        let task = Task::Export(request.service.clone(), request.without_tables.clone());
+        let (step, cursor) = self.page(task, &request.cursor).await?;
         Ok(ExportResponse { rows: step.rows, cursor, key: step.key, now: step.now, under_way })
     }
 
@@ -353,7 +355,9 @@ impl GroupOperation for RunStep<'_> {
                         .await?
                         .0
                 }
-                Task::Export(service) => read::export(system, group, call, service, &from, until).await?,
+                Task::Export(service, without) => {
+                    read::export(system, group, call, service, without, &from, until).await?
+                }
                 Task::ExportReplies(service) => replies::export(system, group, call, service, &from, until).await?,
                 Task::ForgetReplies(request) => replies::forget(system, group, call, request).await?,
                 Task::Erase => {

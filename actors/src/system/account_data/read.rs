@@ -5,13 +5,14 @@ use crate::call::Call;
 use crate::protocol::AccountStep;
 use crate::rows::of_installations;
 use crate::shard::{account_rows, is_exempt};
-use crate::system::walk::walk;
+use crate::system::walk::{range_below, walk, walk_ranges};
 use crate::system::{System, migration};
-use sdk::Error;
 use sdk::runtime::account_key::{AccountKey, KEY};
 use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::portable::AccountData;
 use sdk::runtime::{Order, Rows};
+use sdk::{Error, Service};
+use std::ops::Range;
 use std::time::Instant;
 use wire::endpoint::property::Property;
 use wire::error::reasons;
@@ -103,11 +104,28 @@ pub(super) fn count_messages(rows: &dyn Rows, account: &str, service: &str, from
     Ok(step)
 }
 
+/// Returns the ranges of keys in which an account may have rows of a service, without the rows of some tables.
+fn exported_ranges(service: &Service, account: &str, without_tables: &[String]) -> Vec<Range<Vec<u8>>> {
+    let range_of = |prefix: RowKey| range_below(prefix.as_bytes().to_vec());
+    let mut ranges: Vec<_> = AccountData::shared(service).map(range_of).collect();
+    let left_out = service.tables().iter().filter(|table| without_tables.iter().any(|name| name == table.name));
+    let mut gaps: Vec<_> = left_out.map(|table| RowKey::table(account, service.name(), table.name)).collect();
+    gaps.sort();
+    let mut rest = range_of(RowKey::service(account, service.name()));
+    for gap in gaps.into_iter().map(range_of) {
+        ranges.push(rest.start..gap.start);
+        rest.start = gap.end;
+    }
+    ranges.push(rest);
+    ranges
+}
+
 pub(super) async fn export(
     system: &System,
     group: GroupId,
     call: &Call,
     name: &str,
+    without_tables: &[String],
     from: &[u8],
     until: Instant,
 ) -> Result<AccountStep, Error> {
@@ -118,8 +136,8 @@ pub(super) async fn export(
     let read_step = |rows: &dyn Rows, now: sdk::Time| {
         let key = AccountKey::read(rows, &system.local.key, &call.account, name)?;
         let mut step = AccountStep { key: wire::Bytes(wire::endpoint::encode(&key)?), now, ..AccountStep::default() };
-        let tables = AccountData::shared(&service.definition).chain([RowKey::service(&call.account, name)]);
-        step.next = walk(rows, tables.map(|table| table.as_bytes().to_vec()).collect(), from, &mut |key, value| {
+        let ranges = exported_ranges(&service.definition, &call.account, without_tables);
+        step.next = walk_ranges(rows, ranges, from, &mut |key, value| {
             let Some(row) = holding.export(&key, value, now.0)? else { return Ok(0) };
             let json_bytes = row.key_json.len() + row.value_json.len();
             step.rows.push(row);

@@ -46,7 +46,7 @@ pub async fn try_read_rows(
     service: &str,
     mut visit: impl FnMut(Portable) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let mut request = ExportRequest { account: account.into(), service: service.into(), cursor: String::new() };
+    let mut request = ExportRequest { account: account.into(), service: service.into(), ..Default::default() };
     loop {
         let page = match client.call(request.clone()).await {
             Err(error) if error.is(&NO_SUCH_SERVICE) => return Ok(()),

@@ -5,9 +5,9 @@
 //! one point in time. The replies that are stored under request ids are read between the two passes, so they match it.
 
 use super::folder::{self, Exported, Manifest, Writer, at};
-use super::installations;
 use super::page_tokens::PageTokens;
 use super::suspension::request_to_suspend;
+use super::{indexes, installations};
 use actors::system::account_data::{ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, Portable, StoredRequest};
 use actors::system::parked::ParkedRequest;
 use actors::system::tables::JobsRequest;
@@ -47,6 +47,9 @@ pub struct Export {
     /// Export this service even if its rows keep changing and may be inconsistent; may be repeated
     #[arg(long, value_name = "SERVICE")]
     allow_changes: Vec<String>,
+    /// Whether to export the rows of indexes too.
+    #[arg(skip)]
+    copies_indexes: bool,
 }
 
 pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Result<(), Failure> {
@@ -101,10 +104,18 @@ async fn refuse_incomplete(client: &Client, account: &str) -> Result<(), Failure
     }
 }
 
-/// Exports an account from a scratch node into the new directory `dir`. Parked messages are left out.
+/// Exports an account from a scratch node into the new directory `dir`. Parked messages are left out. Indexes are
+/// included, so that a restored account has exactly the rows of the backup.
 pub async fn export_quiet(client: &Client, account: &str, dir: &Path) -> Result<Manifest, Failure> {
     std::fs::create_dir(dir).map_err(at(dir))?;
-    let asked = Export { dir: dir.into(), account: account.into(), suspend: false, wait: 30, allow_changes: vec![] };
+    let asked = Export {
+        dir: dir.into(),
+        account: account.into(),
+        suspend: false,
+        wait: 30,
+        allow_changes: vec![],
+        copies_indexes: true,
+    };
     // Also ask the node which services hold data. If this binary lacks one of them, the export then fails instead of
     // silently leaving out that service's rows.
     let stored = client.call(StoredRequest { account: account.into() }).await?.services;
@@ -207,7 +218,10 @@ async fn service(
 ) -> Result<Option<Exported>, Failure> {
     let dir = folder::of_service(&asked.dir, installation, &service)?;
     let account = installations::account(&asked.account, installation);
-    let request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
+    let without_tables = if asked.copies_indexes { vec![] } else { indexes::derived_tables(client, &service).await? };
+    let lacks_indexes = !without_tables.is_empty();
+    let request =
+        ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new(), without_tables };
     let give_up = Instant::now() + Duration::from_secs(asked.wait.into());
     let mut before = read(client, request.clone(), None).await?;
     if before.rows == 0 && !before.under_way && !with_replies.contains(&service) {
@@ -226,6 +240,8 @@ async fn service(
                 installation: installation.into(),
                 rows,
                 sha256,
+                is_compressed: true,
+                lacks_indexes,
                 consistent,
                 key,
                 key_sha256,

@@ -3,28 +3,38 @@
 //! | file | content |
 //! |---|---|
 //! | `manifest.json` | The format, and each service's data key and the SHA-256 of its rows. It is written last. |
-//! | `SERVICE/rows.jsonl` | One row per line. `key` and `value` are for people; an import reads `raw_key` and `raw`. |
+//! | `SERVICE/rows.jsonl.gz` | One row per line. `key` and `value` are for people; an import reads `raw_key` and `raw`. |
 //! | `SERVICE/blobs/N` | Uploaded content, unchanged. Rows refer to its pieces and hold the SHA-256 of each. |
 //! | `installations/ID/SERVICE/` | The same for each service of an installed package. |
+//!
+//! The rows of [indexes](super::indexes) are left out. Up to version 3 they were included, and the rows were in the
+//! uncompressed file `rows.jsonl`.
 
 use super::installations::Installations;
 use super::page_tokens::PageTokens;
 use actors::system::account_data::Portable;
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
 use node_command::failure::Failure;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use wire::{Bytes, Format, Rfc3339};
 
-/// The version of the manifest that is written. Versions 1 and 2 have the same layout, without installations.
-const VERSION: u32 = 3;
+/// The version of the manifest that is written. Versions 1 and 2 have no installations.
+const VERSION: u32 = 4;
 const MANIFEST: &str = "manifest.json";
-const ROWS: &str = "rows.jsonl";
+const ROWS: &str = "rows.jsonl.gz";
+const UNCOMPRESSED_ROWS: &str = "rows.jsonl";
 const BLOBS: &str = "blobs";
 const INSTALLATIONS: &str = "installations";
+/// Higher levels cost more time than the rest of an export, and save little.
+const COMPRESSION: Compression = Compression::new(2);
+const BUFFER_BYTES: usize = 64 << 10;
 
 #[derive(Serialize, Deserialize)]
 pub struct Manifest {
@@ -59,7 +69,13 @@ pub struct Exported {
     pub installation: String,
     /// The number of rows, not counting stored replies.
     pub rows: u64,
+    /// The checksum of the file of rows.
     pub sha256: String,
+    #[serde(default)]
+    pub is_compressed: bool,
+    /// Whether the import must [rebuild](super::indexes) the indexes.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub lacks_indexes: bool,
     /// Whether all its rows are from one point in time.
     pub consistent: bool,
     pub key: Bytes,
@@ -180,8 +196,7 @@ pub fn of_service(dir: &Path, installation: &str, service: &str) -> Result<PathB
 /// Writes the export directory of one service.
 pub struct Writer {
     dir: PathBuf,
-    lines: BufWriter<File>,
-    sum: Sha256,
+    lines: BufWriter<GzEncoder<File>>,
     blobs: u64,
     /// The blob file that was written last, and its length.
     blob: Option<(File, u64)>,
@@ -190,8 +205,8 @@ pub struct Writer {
 impl Writer {
     pub fn create(dir: &Path) -> io::Result<Writer> {
         fs::create_dir_all(dir)?;
-        let lines = BufWriter::new(File::create(dir.join(ROWS))?);
-        Ok(Writer { dir: dir.into(), lines, sum: Sha256::new(), blobs: 0, blob: None })
+        let lines = BufWriter::with_capacity(BUFFER_BYTES, GzEncoder::new(File::create(dir.join(ROWS))?, COMPRESSION));
+        Ok(Writer { dir: dir.into(), lines, blobs: 0, blob: None })
     }
 
     pub fn push(&mut self, row: Portable) -> io::Result<()> {
@@ -206,7 +221,6 @@ impl Writer {
             }
         }
         line.push('\n');
-        self.sum.update(&line);
         self.lines.write_all(line.as_bytes())
     }
 
@@ -228,11 +242,17 @@ impl Writer {
 
     /// Syncs everything to disk, and returns the checksum of the rows.
     pub fn finish(self) -> io::Result<String> {
-        self.lines.into_inner()?.sync_all()?;
+        self.lines.into_inner()?.finish()?.sync_all()?;
         let blobs = (1..=self.blobs).map(|n| blob(&self.dir, n)).chain(self.blob.map(|_| self.dir.join(BLOBS)));
         blobs.chain([self.dir.clone()]).try_for_each(|path| File::open(path)?.sync_all())?;
-        Ok(sdk::hex(&self.sum.finalize()))
+        file_sha256(&self.dir.join(ROWS))
     }
+}
+
+fn file_sha256(path: &Path) -> io::Result<String> {
+    let mut sum = Sha256::new();
+    io::copy(&mut File::open(path)?, &mut sum)?;
+    Ok(sdk::hex(&sum.finalize()))
 }
 
 /// Reads the rows of the `wanted` tables from a service's directory. No row is returned before its checksum has been
@@ -242,11 +262,12 @@ pub fn read(
     of: &Exported,
     wanted: fn(&str) -> bool,
 ) -> io::Result<impl Iterator<Item = io::Result<Portable>>> {
-    let mut sum = Sha256::new();
-    io::copy(&mut File::open(dir.join(ROWS))?, &mut sum)?;
-    if sdk::hex(&sum.finalize()) != of.sha256 {
-        return Err(io::Error::other(format!("{ROWS} does not match its checksum")));
+    let name = if of.is_compressed { ROWS } else { UNCOMPRESSED_ROWS };
+    if file_sha256(&dir.join(name))? != of.sha256 {
+        return Err(io::Error::other(format!("{name} does not match its checksum")));
     }
+    let file = File::open(dir.join(name))?;
+    let lines: Box<dyn Read + Send> = if of.is_compressed { Box::new(GzDecoder::new(file)) } else { Box::new(file) };
     let row = move |text: io::Result<String>| {
         let Line { table, entity, shared, due_ns, version, raw_key: key, raw, piece } = serde_json::from_str(&text?)?;
         if !wanted(&table) {
@@ -255,7 +276,7 @@ pub fn read(
         let (content, piece) = (piece.as_ref().map_or(Ok(raw), |piece| piece.read(dir))?, piece.is_some());
         Ok(Some(Portable { table, entity, key, shared, version, due_ns, content, piece, ..Portable::default() }))
     };
-    Ok(BufReader::new(File::open(dir.join(ROWS))?).lines().map(row).filter_map(Result::transpose))
+    Ok(BufReader::with_capacity(BUFFER_BYTES, lines).lines().map(row).filter_map(Result::transpose))
 }
 
 impl Piece {

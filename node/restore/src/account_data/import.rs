@@ -2,7 +2,7 @@
 //!
 //! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. The account
 //! is suspended meanwhile, so that an interrupted import serves no partial data. The rows of an earlier format are
-//! [migrated](super::migration) before anything else reads them.
+//! [migrated](super::migration) before anything else reads them, and then the [indexes] are rebuilt.
 //!
 //! An import works like a restore. Its timers stay paused, and if it replaces the account's own data, it keeps what has
 //! [happened since](super::present) the export.
@@ -13,7 +13,7 @@ use super::pass::Pass;
 use super::present::{Ended, Present};
 use super::source::Source;
 use super::suspension::{put_into_service, suspend};
-use super::{Lock, STEPS_WAIT, addresses, migration, pages};
+use super::{Lock, STEPS_WAIT, addresses, indexes, migration, pages};
 use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
 use node_command::connect::ConnectArgs;
 use node_command::failure::Failure;
@@ -135,6 +135,7 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     let imported = Pass { dry_run: false, keeps: &keeps, ..check }.all().await?;
     asked.refuse_taken(&imported.taken)?;
     let migrated = migration::run(lock, manifest).await?;
+    indexes::rebuild(lock, dir, manifest).await?;
     if let Some(present) = &present {
         present.mark_effects(lock, export).await?;
     }
@@ -156,13 +157,14 @@ async fn begin(lock: &Lock, manifest: &Manifest) -> Result<RecordRestoreRequest,
     let was_suspended = client.call(accounts::ReadRequest { account: account.clone() }).await?.suspended;
     let earlier = earlier.filter(|_| was_suspended);
     let now = super::cluster_time(client).await?;
+    let needs_work = migration::is_needed(manifest) || manifest.services.iter().any(|of| of.lacks_indexes);
     let record = RecordRestoreRequest::default()
         .account(account.clone())
         .command(IMPORT.into())
         .point(earlier.map_or(now, |earlier| earlier.point))
         .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
         .erased(earlier.is_some_and(|earlier| earlier.erased))
-        .unmigrated(migration::is_needed(manifest) || earlier.is_some_and(|earlier| earlier.unmigrated));
+        .unmigrated(needs_work || earlier.is_some_and(|earlier| earlier.unmigrated));
     lock.call(record.clone()).await?;
     suspend(lock).await?;
     super::wait_for_suspension().await;

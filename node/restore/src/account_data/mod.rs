@@ -6,6 +6,7 @@ pub mod calls;
 mod export;
 mod folder;
 mod import;
+mod indexes;
 pub mod installations;
 mod lock;
 mod migration;

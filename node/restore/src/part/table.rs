@@ -121,7 +121,7 @@ pub(super) fn described(kind: &str, source: &str, name: &str, owner: &str) -> St
 /// Fails unless the scratch node can export the rows, and the cluster accepts an import. It writes nothing.
 pub(super) async fn check_copy(restorer: &Restorer<'_>, backup: &Backup) -> Result<(), Failure> {
     let (account, service) = (restorer.lock.account.clone(), SERVICE.to_string());
-    let first = ExportRequest { account: backup.source.clone(), service: service.clone(), cursor: String::new() };
+    let first = ExportRequest { account: backup.source.clone(), service: service.clone(), ..Default::default() };
     export_page(backup, &first).await?;
     restorer.live.call(ImportRequest { account, service, dry_run: true, ..Default::default() }).await?;
     Ok(())
@@ -151,7 +151,7 @@ pub(super) async fn copy_rows(
 ) -> Result<u64, Failure> {
     let _spinner = Spinner::start("copying");
     let (account, service) = (restorer.lock.account.clone(), SERVICE.to_string());
-    let mut request = ExportRequest { account: backup.source.clone(), service: service.clone(), cursor: String::new() };
+    let mut request = ExportRequest { account: backup.source.clone(), service: service.clone(), ..Default::default() };
     let template = ImportRequest { account, service, ..Default::default() };
     let import = |rows: Vec<Portable>| account_data::send(restorer.lock, &template, rows.into_iter().map(Ok), false);
     let mut moved = |row: Portable| {

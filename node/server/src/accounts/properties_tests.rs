@@ -149,7 +149,7 @@ fn a_restore_has_the_same_steps() {
     let steps = restores::steps(&services::all());
     let audited = "db.DropTable db.RenameTable db.Swap db.BeginDatabaseRestore app.Attach account.NameSuccessor";
     let others = "db.ListTables db.ListOrphans db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
-        db.FinishDatabaseRestore space.Names space.Head space.Piece space.Begin space.Part function.List \
+        db.FinishDatabaseRestore db.RebuildIndexes space.Names space.Head space.Piece space.Begin space.Part function.List \
         function.Claim function.SetId function.Bind function.~UndoWrites app.List app.Claim app.SetId \
         app.Bind app.~UndoWrites app.Attached app.ReadDomains url.Note url.List actor.MarkRestored \
         user.Suspend package.List account.WriteNotes account.ReadNotes";

@@ -80,6 +80,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     [RestoreStep] internal Query Find(FindRequest) -> Found, key(directory, "the caller's tables");
 
     [RestoreStep] internal Command Advance(AdvanceRequest) -> Done, key table;
+    [RestoreStep] internal Command RebuildIndexes(RebuildIndexesRequest) -> Rebuilt, key(of_table, "part");
     [AuditedRestoreStep] internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
 
     internal frees Command Label(LabelRequest) -> Done, key table;

@@ -8,7 +8,7 @@ use service_db::internals::record::document::Document;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-const INDEXES: [&str; 16] = [
+pub const INDEXES: [&str; 16] = [
     "unaccent(a)",
     "length(l)",
     "a",
@@ -47,7 +47,7 @@ fn literal() -> impl Strategy<Value = Value> {
     select(vec![json!(1), json!(1), json!(2), json!(3), json!("1"), json!("x"), json!("X"), json!("xy"), json!("Ẍ")])
 }
 
-fn record() -> impl Strategy<Value = Value> {
+pub fn record() -> impl Strategy<Value = Value> {
     let value = || prop_oneof![12 => literal(), 2 => Just(Value::Null), 1 => select(vec![Value::Null, json!(true), json!([1]), json!({})])];
     let list = prop_oneof![20 => vec(value(), 0..4).prop_map(Value::from), 5 => value(), 1 => Just((0..700).collect::<Value>())];
     let object = || value().prop_map(|p| json!({"p": p}));

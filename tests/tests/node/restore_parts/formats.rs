@@ -21,7 +21,7 @@ impl Site {
     }
 
     /// Kills a command once it has called `endpoint`.
-    fn kill_after(&self, args: &[&str], endpoint: &str) -> Result<()> {
+    pub(super) fn kill_after(&self, args: &[&str], endpoint: &str) -> Result<()> {
         let (node, token) = (self.node.listen().to_string(), self.node.token().unwrap_or_default());
         let mut command = Command::new(binary::commons()?);
         command.args(args).args(["--node", &node, "--token", &token]);

@@ -2,6 +2,7 @@
 
 mod formats;
 mod imports;
+mod indexes;
 mod installations;
 mod migrations;
 mod room;

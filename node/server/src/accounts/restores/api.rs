@@ -65,7 +65,8 @@ api_types! {
         pub erased: bool,
         /// Whether all data is copied, and only has to be put into service.
         pub copied: bool,
-        /// Whether the incomplete copy is of an earlier format. Its rules could admit more, so it is never served.
+        /// Whether the incomplete copy is of an earlier format, or lacks its indexes. Its rules could admit more, so it
+        /// is never served.
         pub unmigrated: bool,
     }
 

@@ -89,8 +89,8 @@ fn give_up(tx: &mut Tx, GiveUpRestoreRequest { account }: GiveUpRestoreRequest) 
     }
     if restore.erased && restore.unmigrated {
         let (verb, flags) = (restore.verb(), restore.flags_to_repeat());
-        let why = format!("account {account} may have rows that are not migrated: run the {verb} again with {flags}");
-        return Err(ACCOUNT_BUSY.because(why));
+        let why = format!("account {account} may have rows that are not migrated or not indexed");
+        return Err(ACCOUNT_BUSY.because(format!("{why}: run the {verb} again with {flags}")));
     }
     if restore.command == IMPORT {
         return tx.delete_at(&UNFINISHED, &key).map(|()| Done {});

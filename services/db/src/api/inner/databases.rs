@@ -192,7 +192,7 @@ addressed! {
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest GetByIdRequest;
     table: UpdateVectorsRequest ReadTextsRequest StoreVectorsRequest;
-    part: BuildRequest LookRequest IndexWordsRequest;
+    part: BuildRequest LookRequest IndexWordsRequest RebuildIndexesRequest;
     read.table: BeginReadRequest;
     step.part: BoundStepRequest FindNearestRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;

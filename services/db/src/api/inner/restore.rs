@@ -1,4 +1,5 @@
-//! The internal requests with which `commons restore` replaces a table with its restored copy, and checks a database.
+//! The internal requests with which `commons restore` replaces a table with its restored copy and checks a database,
+//! and with which `commons import` rebuilds indexes.
 
 use super::*;
 
@@ -8,6 +9,22 @@ api_types! {
         /// The id of the table.
         #[schemars(transform = TABLE_ID.on())]
         pub table: String,
+    }
+
+    /// Writes the index entries and postings of the next batch of records in an imported part, which has none yet.
+    pub struct RebuildIndexesRequest {
+        /// The key of the part.
+        #[schemars(transform = KEY.on())]
+        pub part: String,
+        /// The `next` of the previous call, or 0 in the first call.
+        #[schemars(transform = VERSION.on())]
+        pub after: i64,
+    }
+
+    /// A batch of records has been indexed.
+    pub struct Rebuilt {
+        /// The `after` of the next call. It is null once all records of the part are indexed.
+        pub next: Option<i64>,
     }
 
     /// Renames a table, and drops the table that has the new name in the same commit.

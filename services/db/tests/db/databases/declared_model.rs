@@ -1,6 +1,6 @@
 //! Writers of three releases use their own names for one field, while the field is renamed back and forth and another
 //! is backfilled and dropped. No call may fail, and every read must equal a simple model. In some worlds, a
-//! default can take the place of the backfill.
+//! default can take the place of the backfill, and in some, imports rebuild the indexes in whatever state they are.
 
 use super::model::Dice;
 use super::*;
@@ -117,7 +117,7 @@ impl World {
 
 #[test]
 fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
-    for seed in 1..=5_u64 {
+    for seed in 1..=8_u64 {
         let (sandbox, dice) = (with_tables(json!({"t": {}})), Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
         let (model, pages) = Default::default();
         let mut world = World {
@@ -127,7 +127,7 @@ fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
             known: 1,
             backfill: None,
             is_dropped: false,
-            uses_defaults: seed > 3,
+            uses_defaults: [4, 5, 8].contains(&seed),
             is_declared: false,
             pages,
         };
@@ -138,8 +138,11 @@ fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
                 service_support_common::test_limits::lower();
                 // A restore also makes the table's versions jump.
                 world.sandbox.set_history(run / 2 * 1_000_000);
-                for _ in 0..40 {
+                for step in 0..40 {
                     world.step();
+                    if seed > 5 && step % 3 == 0 {
+                        rebuild::import(&world.sandbox, "app/t");
+                    }
                     world.check();
                 }
                 world

@@ -18,6 +18,7 @@ mod live_pages;
 mod model;
 mod path_model;
 mod paths;
+mod rebuild;
 mod reused_ids;
 mod schemas;
 pub mod sql;
