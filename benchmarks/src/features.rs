@@ -38,6 +38,10 @@ fn feature(what: &'static str, job: Job, endpoint: &str, request: Value) -> Feat
 }
 
 impl Feature {
+    fn through_pages(self, list: &'static str) -> Feature {
+        Feature { call: self.call.through_pages(list), ..self }
+    }
+
     fn expecting(self, pointer: &'static str, value: impl Into<Value>) -> Feature {
         Feature { call: self.call.expecting(pointer, value), ..self }
     }
@@ -60,9 +64,11 @@ fn reads(count: u64) -> Vec<Feature> {
             .expecting("/records/0/_expand/tasks.project/49/hours", 1),
         feature("a page of users", Constant, "user/List", json!({})).expecting("/users/24/verified", true),
         feature("finding a user by a prefix of the address", Constant, "user/List", json!({"email_prefix": user}))
-            .expecting("/users/0/email", format!("{user}example.com")),
+            .through_pages("users")
+            .expecting("/0/email", format!("{user}example.com")),
         feature("listing ten folders of files", Constant, "space/List", json!({"delimiter": "/"}))
-            .expecting("/folders/9", "folder9/"),
+            .through_pages("folders")
+            .expecting("/9", "folder9/"),
         feature(
             "search.Search for a common word",
             Linear,
@@ -71,7 +77,8 @@ fn reads(count: u64) -> Vec<Feature> {
         )
         .expecting("/total", count / 10),
         feature("a wallet's entry by its reference", Constant, "wallet/Transactions", entry)
-            .expecting("/transactions/0/amount", (middle + 1).to_string()),
+            .through_pages("transactions")
+            .expecting("/0/amount", (middle + 1).to_string()),
         feature("the backlog of a queue", Constant, "event/Groups", json!({"topic": "jobs"}))
             .expecting("/groups/0/lag", count.to_string()),
         feature("the 25 nearest locations in a city", Constant, "location/Search", nearby)
