@@ -88,7 +88,7 @@ pub async fn delete_many(cx: Cx, user: EndUser, req: DeleteManyRequest) -> Resul
 
 pub async fn list(cx: Cx, user: EndUser, req: ListRequest) -> Result<ListResponse> {
     rights(&cx, user, &[&req.prefix]).await?.list(&req.prefix)?;
-    handlers::list(cx, req).await
+    super::list::list(cx, req).await
 }
 
 pub async fn head(cx: Cx, user: EndUser, req: HeadRequest) -> Result<HeadResponse> {

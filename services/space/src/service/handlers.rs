@@ -72,30 +72,6 @@ async fn piece(cx: &Cx, of: &HeadObject, at: i64) -> Result<Bytes> {
     Ok(cx.call(request).await.map_err(as_own)?.content)
 }
 
-/// Lists a page of objects and folders. Its cursor consists of the cursor of the inner `NamesRequest`, a slash and the
-/// last folder returned, so that the next page does not repeat that folder.
-pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
-    let (cursor, told) = req.cursor.split_once('/').unwrap_or((&req.cursor, ""));
-    let request =
-        NamesRequest { prefix: req.prefix.clone(), without: told.into(), limit: req.limit, cursor: cursor.into() };
-    let NamesResponse { objects, cursor } = cx.call(request).await.map_err(as_own)?;
-    let (mut page, links) = (ListResponse::default(), cx.links());
-    for mut object in objects {
-        match object.name[req.prefix.len()..].find(&req.delimiter).filter(|_| !req.delimiter.is_empty()) {
-            Some(at) => page.folders.push(object.name[..req.prefix.len() + at + req.delimiter.len()].into()),
-            None => {
-                object.url = links::permanent(&links, &object.name, &object.visibility);
-                page.objects.push(object);
-            }
-        }
-    }
-    page.folders.dedup();
-    if !cursor.is_empty() {
-        page.cursor = format!("{cursor}/{}", page.folders.last().map_or(told, String::as_str));
-    }
-    Ok(page)
-}
-
 pub async fn copy(cx: Cx, req: CopyRequest) -> Result<CreateResponse> {
     let source = pin(&cx, req.name).await?;
     duplicate(&cx, &source, req.to, req.visibility).await
@@ -149,6 +125,6 @@ pub async fn delete_many(cx: Cx, req: DeleteManyRequest) -> Result<DeleteRespons
 }
 
 /// Removes the inner endpoint's name from an error, so that it is reported under the endpoint that was called.
-fn as_own(error: Error) -> Error {
+pub fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

@@ -4,6 +4,7 @@ mod commands;
 mod end_users;
 mod handlers;
 mod links;
+mod list;
 mod queries;
 mod rows;
 
@@ -28,7 +29,7 @@ pub fn service() -> Service {
         .handler(handlers::create)
         .handler(handlers::update)
         .command(commands::delete)
-        .handler(handlers::list)
+        .handler(list::list)
         .query(queries::head)
         .handler(handlers::read)
         .query(queries::download)

@@ -158,6 +158,35 @@ fn pages_of_any_size_list_each_object_and_folder_once() {
 }
 
 #[test]
+fn large_folders_share_a_page_and_no_name_is_skipped_with_them() {
+    let space = space();
+    let highest = char::MAX;
+    let mut names: Vec<_> = (0..90).map(|n| format!("{}/{n}", ["a", "b", "c"][n % 3])).collect();
+    names.extend((0..4).map(|n| format!("b/{highest}{n}")));
+    names.extend(["b0".into(), format!("b{highest}"), "d".into()]);
+    for name in &names {
+        create(&space, name, b"", "private").unwrap();
+    }
+    let list = |limit, cursor| space.call(ListRequest { delimiter: "/".into(), limit, cursor, ..Default::default() });
+    let entries = |page: &ListResponse| {
+        Vec::from_iter(page.objects.iter().map(|object| object.name.clone()).chain(page.folders.clone()))
+    };
+    let all = ["a/", "b/", "b0", &format!("b{highest}"), "c/", "d"].map(String::from);
+    for limit in 1..9 {
+        let mut page = list(limit, String::new()).unwrap();
+        let mut listed = entries(&page);
+        assert_eq!(listed.len(), all.len().min(limit as usize), "the first page of {limit} is full");
+        while !page.cursor.is_empty() {
+            page = list(limit, page.cursor).unwrap();
+            assert!(entries(&page).len() <= limit as usize);
+            listed.extend(entries(&page));
+        }
+        listed.sort();
+        assert_eq!(listed, all, "{limit} a page");
+    }
+}
+
+#[test]
 fn a_move_keeps_content_metadata_and_ttl_and_never_overwrites() {
     let space = space();
     space.call(UpdateRequest { metadata: [("k".into(), "v".into())].into(), ttl: 9, ..update("a", &large()) }).unwrap();

@@ -172,7 +172,10 @@ pub fn list() -> Listing<ListRequest, Account> {
 fn has_email_prefix(account: &Account, prefix: &str) -> bool {
     let prefix = fold(prefix.trim());
     let matches = |address: &str| fold(address).starts_with(&prefix);
-    matches(&account.email) || matches(&email::ascii(&account.email)) || matches(&email::unicode(&account.email))
+    let address = &account.email;
+    // Converting a domain is slow, and changes only an international one.
+    let is_international = !address.is_ascii() || address.to_ascii_lowercase().contains("xn--");
+    matches(address) || (is_international && (matches(&email::ascii(address)) || matches(&email::unicode(address))))
 }
 
 pub async fn events(cx: Cx, req: EventsRequest, out: Sink<EventsResponse>) -> Result<()> {
