@@ -137,7 +137,7 @@ pub fn service() -> Service {
         .gather(workflow_engine::list())
         .query(workflow_engine::read)
         .command(workflow_engine::step::end)
-        .job(workflow_engine::step::run)
+        .job(runner::run_step)
         .command(workflow_engine::concurrency::admit)
         .command(workflow_engine::concurrency::release)
         .command(workflow_engine::concurrency::review)

@@ -8,9 +8,12 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
 use super::script::Ran;
+use super::workflow_engine::step::{self, Aftermath};
 use super::{ahead, finish, post, refusal_options, shared_read, spans, workers, workflow_engine};
+use crate::api::runs::RunStepRequest;
 use crate::api::*;
 use futures::FutureExt;
+use futures::future::join;
 use guest::gateway::{Context, Invoker};
 use guest::reasons::TOO_BUSY;
 use sdk::prelude::*;
@@ -169,13 +172,24 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     run_turns(&fresh(&job), &entity, runners_max).await
 }
 
-/// Runs the turns that follow a step's report. If it cannot, it starts a job without waiting for the actor's timer.
-pub async fn run_after_step(cx: &Cx, entity: &str) -> Result<()> {
-    // The step before it may not have left yet, although its last turn is committed.
-    if run_turns(cx, entity, u32::MAX).await.is_err() {
-        cx.call(WakeRequest { entity: entity.into() }).await?;
-    }
-    Ok(())
+/// The job that makes an attempt of a workflow's step. It goes on as the runner of the turns that follow its report.
+pub async fn run_step(job: Job, req: RunStepRequest) -> Result<()> {
+    let Aftermath { is_runner, finished } = step::run(&job, &req).boxed().await?;
+    let cleanup = async {
+        if let Some(effects) = finished {
+            effects.drop_observations().await;
+        }
+    };
+    let turns = async {
+        let cx = &fresh(&job);
+        // The step before it may still count as a runner, although its last turn is committed.
+        if is_runner && run_turns(cx, &req.entity, u32::MAX).await.is_err() {
+            // This starts a job at once, which the actor's timer would do later.
+            cx.call(WakeRequest { entity: req.entity.clone() }).await?;
+        }
+        Ok(())
+    };
+    join(cleanup, turns).await.1
 }
 
 /// Runs turns until the inbox is empty or has a new job, unless the actor has `runners_max` runners on this node.

@@ -15,9 +15,8 @@ use crate::api::steps::StoreResultRequest;
 use crate::api::*;
 use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
-use crate::service::{classes, inbox, load, runner, script, spans};
+use crate::service::{classes, inbox, load, script, spans};
 use futures::FutureExt;
-use futures::future::{OptionFuture, join};
 use guest::code::digest;
 use guest::effects::Effects;
 use guest::gateway::{Context, Invoker};
@@ -60,8 +59,16 @@ struct Output {
 /// An attempt that has yet to post its report.
 struct Attempted {
     report: Json,
-    /// If the step has succeeded, its journal, whose observations are no longer needed once the report is stored.
     finished: Option<Arc<Effects>>,
+}
+
+/// What remains to be done once an attempt has posted its report.
+#[derive(Default)]
+pub struct Aftermath {
+    /// Whether the attempt must run the turn that handles the report.
+    pub is_runner: bool,
+    /// If the step has succeeded, its journal, whose observations are no longer needed.
+    pub finished: Option<Arc<Effects>>,
 }
 
 pub fn start(tx: &mut Tx, attempt: RunStepRequest) -> Result<()> {
@@ -89,20 +96,17 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<StepEnded> {
     Ok(StepEnded { is_runner: req.continues && record.inbox.len() == 1 })
 }
 
-pub async fn run(job: Job, req: RunStepRequest) -> Result<()> {
+/// Makes the attempt and posts its report, which ends the job.
+pub async fn run(job: &Job, req: &RunStepRequest) -> Result<Aftermath> {
     // The job's errors do not come from the step's code.
     job.retry_any_error();
-    let place = load::enter_step(&job).await.ok_or_else(|| postpone(&job))?;
-    let attempted = attempt(&job, &req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone(&job) } else { error });
-    let Some(Attempted { report, finished }) = attempted? else { return Ok(()) };
-    let (cx, RunStepRequest { entity, id, .. }) = (&fresh(&job), req);
-    let ended =
-        store(cx, EndStepRequest::default().entity(entity.clone()).id(id).report(report).continues(true)).await?;
+    let _place = load::enter_step(job).await.ok_or_else(|| postpone(job))?;
+    let attempted = attempt(job, req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone(job) } else { error });
+    let Some(Attempted { report, finished }) = attempted? else { return Ok(Aftermath::default()) };
+    let end = EndStepRequest::default().entity(req.entity.clone()).id(req.id.clone());
+    let StepEnded { is_runner } = store(&fresh(job), end.report(report).continues(true)).await?;
     job.declare_ended();
-    drop(place);
-    let turns = OptionFuture::from(ended.is_runner.then(|| runner::run_after_step(cx, &entity).boxed()));
-    let cleanup = OptionFuture::from(finished.map(|effects| async move { effects.drop_observations().await }));
-    join(cleanup, turns).await.1.unwrap_or(Ok(()))
+    Ok(Aftermath { is_runner, finished })
 }
 
 fn postpone(job: &Job) -> Error {
