@@ -202,6 +202,23 @@ async fn events_and_schedules_call_a_function() -> Result<()> {
 }
 
 #[tokio::test]
+async fn quick_events_leave_the_backlog_while_a_slow_one_is_running() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source =
+        "exports.wait = async (req) => { if (req.body.ms) await new Promise((end) => setTimeout(end, req.body.ms)) }";
+    http.deploy("wait", source, json!({"topic": "orders", "timeout": 900})).await?;
+    let events = [0, 0, 0, 0, 0, 800_000].map(|ms| json!({"message": {"ms": ms}}));
+    http.call("/v1/event/PublishBatch", &json!({"topic": "orders", "events": events})).await?.done()?;
+    let has_one_left = || async {
+        let backlog = http.function("Backlog", json!({"name": "wait"})).await?.done()?;
+        Ok((backlog["events"] == "1").then_some(()))
+    };
+    wait::until("a backlog of only the slow event", TIMEOUT, has_one_left).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn the_command_line_deploys_a_wasi_command() -> Result<()> {
     let node = node().await?;
     let (http, address, token) = (node.caller(), node.listen().to_string(), node.token().context("no token")?);
