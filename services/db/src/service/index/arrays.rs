@@ -14,7 +14,7 @@
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition, instants};
 use crate::api::inner::BuildRequest;
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use crate::service::record::stored::{self, place};
 use crate::service::record::{field, keys};
 use sdk::prelude::*;
@@ -83,14 +83,14 @@ pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
 }
 
 /// Adds the record to the index's separate list if the indexed path passes through an array in the record.
-pub fn add(tx: &mut Tx, index: &FieldIndex, document: &Document, created: i64) -> Result<()> {
+pub fn add(tx: &mut Tx, index: &FieldIndex, document: Object, created: i64) -> Result<()> {
     if document.passes_through_array(&index.field) {
         tx.put_at(&ENTRIES, &index.through_arrays().then(&place(created)), &created)?;
     }
     Ok(())
 }
 
-pub fn remove(tx: &mut Tx, index: &FieldIndex, document: &Document, created: i64) -> Result<()> {
+pub fn remove(tx: &mut Tx, index: &FieldIndex, document: Object, created: i64) -> Result<()> {
     if document.passes_through_array(&index.field) {
         tx.delete_at(&ENTRIES, &index.through_arrays().then(&place(created)))?;
     }
@@ -106,7 +106,7 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
         let Some(last) = tx.get_at(&SCANNED, &index.number)?.filter(|last| *last != COMPLETE) else { continue };
         let records = stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)?;
         for record in &records {
-            add(tx, index, &record.document()?, record.created)?;
+            add(tx, index, record.document()?.object(), record.created)?;
         }
         tx.put_at(&SCANNED, &index.number, &records.last().map_or(COMPLETE, |record| record.created))?;
         return scan_later(tx);

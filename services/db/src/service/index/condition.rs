@@ -5,7 +5,7 @@
 //! partial index: the table also has an ordinary index of the same keys.
 
 use crate::service::record::comparison::{any, is_on, string};
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use crate::service::record::field::{self, Function};
 use sdk::Result;
 use serde_json::Value;
@@ -31,7 +31,7 @@ impl<'a> Condition<'a> {
         Ok(Condition { text, tree: syntax::parse(text, &Params::new(), Mixing::AndFirst, comparison)? })
     }
 
-    pub fn matches(&self, document: &Document) -> bool {
+    pub fn matches(&self, document: Object) -> bool {
         holds(&self.tree, document) == Some(true)
     }
 
@@ -93,7 +93,7 @@ fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {
 }
 
 /// `None` is "unknown", as in a query.
-fn holds(tree: &Expr<Comparison>, document: &Document) -> Option<bool> {
+fn holds(tree: &Expr<Comparison>, document: Object) -> Option<bool> {
     let not = |answer: Option<bool>| answer.map(|yes| !yes);
     match tree {
         Expr::All(parts) => not(any(parts.iter().map(|part| not(holds(part, document))))),

@@ -8,7 +8,7 @@
 
 use super::condition::Condition;
 use crate::api::BAD_PATH;
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use crate::service::record::field;
 use crate::service::record::keys::{self, KEYS_MAX, Key};
 use sdk::Result;
@@ -80,7 +80,7 @@ pub fn is_partial(name: &str) -> bool {
 }
 
 /// Whether a record belongs in an index.
-pub fn covers(name: &str, document: &Document) -> Result<bool> {
+pub fn covers(name: &str, document: Object) -> Result<bool> {
     split(name).1.map_or(Ok(true), |text| Ok(Condition::parse(text)?.matches(document)))
 }
 
@@ -123,7 +123,7 @@ pub fn any_string() -> SortKey {
 }
 
 /// Returns the values under which a record is indexed, or `None` if it goes into a compound index's separate list.
-pub fn values(layout: &[Key], document: &Document, id: &str) -> Option<BTreeSet<SortKey>> {
+pub fn values(layout: &[Key], document: Object, id: &str) -> Option<BTreeSet<SortKey>> {
     let mut values = vec![SortKey(Vec::with_capacity(64))];
     for key in layout {
         if !key.has_items {
@@ -144,12 +144,12 @@ pub fn values(layout: &[Key], document: &Document, id: &str) -> Option<BTreeSet<
 }
 
 /// Returns a record's values in one key, or `None` if they are too many to index.
-pub fn values_of_key(key: &Key, document: &Document) -> Option<BTreeSet<SortKey>> {
+pub fn values_of_key(key: &Key, document: Object) -> Option<BTreeSet<SortKey>> {
     let values = if key.has_items { items(document, &key.field) } else { BTreeSet::from([document.key(&key.field)]) };
     (values.len() * ENTRY_BYTES <= RECORD_ENTRIES_BYTES).then_some(values)
 }
 
-fn items(document: &Document, field: &str) -> BTreeSet<SortKey> {
+fn items(document: Object, field: &str) -> BTreeSet<SortKey> {
     let mut found = BTreeSet::new();
     for value in document.values(field) {
         let items = value.as_array().map_or(std::slice::from_ref::<Value>(&value), Vec::as_slice);

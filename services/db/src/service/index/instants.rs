@@ -8,7 +8,7 @@
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition};
 use crate::api::inner::BuildRequest;
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use crate::service::record::stored;
 use crate::service::record::{field, keys};
 use sdk::prelude::*;
@@ -25,7 +25,7 @@ fn path(index: &FieldIndex) -> Option<&str> {
 }
 
 /// Whether earlier releases indexed the record as "missing" although it has a time.
-pub fn was_missing(index: &FieldIndex, document: &Document) -> bool {
+pub fn was_missing(index: &FieldIndex, document: Object) -> bool {
     let value = path(index).and_then(|path| document.value(path));
     value.is_some_and(|value| value.as_str().is_some_and(field::has_short_offset))
 }
@@ -64,7 +64,7 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
         let records = stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)?;
         for record in &records {
             let document = record.document()?;
-            if was_missing(index, &document) {
+            if was_missing(index, document.object()) {
                 index.remove(tx, &SortKey::of(None), &record.id, record.created)?;
                 let mut entries = index.entries(&document.key(&index.field), &record.id, record.created);
                 entries.try_for_each(|key| tx.put_at(&ENTRIES, &key, &record.created))?;

@@ -17,13 +17,14 @@ pub mod definition;
 pub mod instants;
 mod outdated;
 pub mod postings;
+pub mod rebuild;
 pub mod replacement;
 pub mod unique;
 
-use super::record::document::Document;
+use super::record::document::Object;
 use super::record::field;
 use super::record::keys::{self, Key};
-use super::record::stored::{self, RECORDS, Record, place};
+use super::record::stored::{self, FieldReader, RECORDS, Record, place};
 use crate::api::{inner::*, *};
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
@@ -133,7 +134,7 @@ impl FieldIndex {
         tx: &mut Tx,
         id: &str,
         created: i64,
-        mut documents: [Option<&Document>; 2],
+        mut documents: [Option<Object>; 2],
         duplicates: &mut Vec<Duplicate>,
     ) -> Result<usize> {
         for document in &mut documents {
@@ -180,7 +181,7 @@ impl FieldIndex {
     pub fn erase(&self, tx: &mut Tx) -> Result<()> {
         tx.delete_range(&ENTRIES, &self.by_value(), &self.through_arrays().end());
         if field::is_search(&self.field) {
-            tx.delete_table(&postings::INDEXED);
+            postings::erase_words(tx)?;
         }
         for progress in [&arrays::SCANNED, &instants::REFILED] {
             if tx.get_at(progress, &self.number)?.is_some() {
@@ -198,6 +199,7 @@ impl FieldIndex {
             instants::track_new(tx, self)?;
         }
         let (tracks_arrays, mut written) = (arrays::is_tracked(tx, self)?, 0);
+        let mut reader = FieldReader::of(indexed_names(&self.field));
         for record in stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)? {
             if written > ENTRIES_BYTES {
                 break;
@@ -207,12 +209,12 @@ impl FieldIndex {
                 postings::mark(tx, self, record.created)?;
                 continue;
             }
-            let document = record.document()?;
+            let document = reader.read(&record)?;
             let mut duplicates = vec![];
-            written += self.refile(tx, &record.id, record.created, [None, Some(&document)], &mut duplicates)?;
+            written += self.refile(tx, &record.id, record.created, [None, Some(document)], &mut duplicates)?;
             unique::refuse(&duplicates)?;
             if tracks_arrays {
-                arrays::add(tx, self, &document, record.created)?;
+                arrays::add(tx, self, document, record.created)?;
             }
         }
         if tx.scan(&RECORDS).after(&place(last)).first()?.is_none() {
@@ -230,17 +232,22 @@ impl FieldIndex {
 }
 
 /// A record is exempt from a unique index if one of its values is null or missing.
-fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool {
+fn must_be_unique(layout: &[Key], document: Object, value: &SortKey) -> bool {
     match keys::is_compound(layout) {
         true => layout.iter().all(|key| !document.key(&key.field).is_nothing()),
         false => !value.is_nothing(),
     }
 }
 
+fn reader_for(indexes: &[FieldIndex]) -> FieldReader {
+    FieldReader::of(indexes.iter().flat_map(|index| indexed_names(&index.field)))
+}
+
 /// Estimates the size of a record's entries in these indexes.
 pub fn entries_bytes(indexes: &[FieldIndex], record: &Record) -> Result<usize> {
-    let document = record.document()?;
-    let values = |index: &FieldIndex| definition::values(&definition::layout(&index.field), &document, &record.id);
+    let mut reader = reader_for(indexes);
+    let document = reader.read(record)?;
+    let values = |index: &FieldIndex| definition::values(&definition::layout(&index.field), document, &record.id);
     Ok(indexes.iter().filter_map(values).map(|values| definition::entries_bytes(&values, &record.id)).sum())
 }
 
@@ -263,24 +270,19 @@ pub fn update(
 ) -> Result<Vec<Duplicate>> {
     let mut duplicates = vec![];
     let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(duplicates) };
-    let parse = |record: &Record| {
-        if record.json.len() <= stored::SMALL_BYTES || indexes.iter().any(|index| field::is_search(&index.field)) {
-            return record.document();
-        }
-        let paths = indexes.iter().flat_map(|index| definition::paths(&index.field));
-        record.document_with(&paths.map(|path| field::first_name(&path)).collect())
-    };
-    let documents = [old.map(parse).transpose()?, new.map(parse).transpose()?];
+    let (mut old_reader, mut new_reader) = (None, None);
+    let old = old.map(|record| old_reader.insert(reader_for(indexes)).read(record)).transpose()?;
+    let new = new.map(|record| new_reader.insert(reader_for(indexes)).read(record)).transpose()?;
     for index in indexes.iter().filter(|index| !index.has_failed()) {
         if field::is_search(&index.field) {
-            postings::update(tx, index, created, &documents)?;
+            postings::update(tx, index, created, [old, new])?;
             continue;
         }
         if arrays::is_tracked(tx, index)? {
-            documents[0].iter().try_for_each(|old| arrays::remove(tx, index, old, created))?;
-            documents[1].iter().try_for_each(|new| arrays::add(tx, index, new, created))?;
+            old.into_iter().try_for_each(|old| arrays::remove(tx, index, old, created))?;
+            new.into_iter().try_for_each(|new| arrays::add(tx, index, new, created))?;
         }
-        index.refile(tx, id, created, documents.each_ref().map(Option::as_ref), &mut duplicates)?;
+        index.refile(tx, id, created, [old, new], &mut duplicates)?;
     }
     Ok(duplicates)
 }

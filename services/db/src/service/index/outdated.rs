@@ -9,7 +9,7 @@
 
 use super::arrays::{self, Extra};
 use super::{ENTRIES, FieldIndex, State, definition};
-use crate::service::record::document::Document;
+use crate::service::record::document::{Document, Object};
 use crate::service::record::field;
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
@@ -32,7 +32,7 @@ impl FieldIndex {
             let mut values = self.backfilled(position).to_vec();
             if fields.0.contains_key(&*field::split_first(field::path_of(&key.field)).0) {
                 let is_listed = !key.has_items && filled.passes_through_array(&key.field);
-                let Some(own) = definition::values_of_key(key, &filled).filter(|_| !is_listed) else {
+                let Some(own) = definition::values_of_key(key, filled.object()).filter(|_| !is_listed) else {
                     return Ok(false);
                 };
                 values.extend(own);
@@ -68,7 +68,7 @@ impl FieldIndex {
     }
 
     /// Returns the values under which the index has a record.
-    pub fn stored_values(&self, rows: &impl Read, document: &Document, id: &str) -> Result<BTreeSet<SortKey>> {
+    pub fn stored_values(&self, rows: &impl Read, document: Object, id: &str) -> Result<BTreeSet<SortKey>> {
         if !self.is_outdated() {
             return Ok(definition::values(&definition::layout(&self.field), document, id).unwrap_or_default());
         }
@@ -81,7 +81,7 @@ impl FieldIndex {
         Ok(stored)
     }
 
-    fn possible_values(&self, document: &Document) -> Vec<SortKey> {
+    fn possible_values(&self, document: Object) -> Vec<SortKey> {
         let mut values = vec![SortKey::default()];
         for (position, key) in definition::layout(&self.field).iter().enumerate() {
             let mut own = definition::values_of_key(key, document).unwrap_or_default();

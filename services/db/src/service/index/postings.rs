@@ -9,15 +9,16 @@
 //!
 //! A posting's value is the word's [score](Text::word_scores) in the record, so that most searches read no record
 //! outside their page. It is stored with its bits inverted, which makes it negative. A posting without a score holds the
-//! record's `created` version, like other entries. Those of long words have none, nor have those from before format 8.
+//! record's `created` version, like other entries. Those of long words have none, nor have those from before format 8
+//! until their records have been [indexed again](rescore).
 //!
 //! A batch can change more words than one command may write, so a write only marks its records as pending, and a timer
 //! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
 
-use super::{BUILD_PAUSE, ENTRIES, FieldIndex};
+use super::{BUILD_PAUSE, ENTRIES, FieldIndex, indexed_names};
 use crate::api::{inner::*, *};
-use crate::service::record::document::Document;
-use crate::service::record::stored::{self, RECORDS, Record, place};
+use crate::service::record::document::Object;
+use crate::service::record::stored::{self, FieldReader, RECORDS, Record, place};
 use crate::service::record::text::{Term, Text, Wanted};
 use crate::service::record::upgrades;
 use sdk::prelude::*;
@@ -30,6 +31,9 @@ use std::time::Duration;
 /// The words under which each record has postings, keyed by the record's `created` version. A table has at most one
 /// search index.
 pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").large();
+
+/// The `created` version of the last record that [`rescore`] has reached. The row exists only while that runs.
+pub static RESCORED: Row<i64> = Row::new("words_rescored");
 
 /// The timer waits this long after a write, so that all writes in that period are indexed together.
 pub const INDEX_DELAY: Duration = Duration::from_millis(100);
@@ -200,7 +204,7 @@ pub fn record(
 }
 
 /// Marks a record as pending, unless a write has left its searched fields as they were.
-pub fn update(tx: &mut Tx, index: &FieldIndex, created: i64, old_and_new: &[Option<Document>; 2]) -> Result<()> {
+pub fn update(tx: &mut Tx, index: &FieldIndex, created: i64, old_and_new: [Option<Object>; 2]) -> Result<()> {
     match old_and_new {
         [Some(old), Some(new)] if fields(&index.field).iter().all(|field| old.values(field) == new.values(field)) => {
             Ok(())
@@ -219,29 +223,87 @@ fn index_after(tx: &mut Tx, delay: Duration) -> Result<()> {
     tx.set_timer(TIMER, tx.now().plus(delay), IndexWordsRequest { part: stored::part_id(tx) })
 }
 
-/// Brings the postings of the next batch of pending records up to date.
+/// Has all records indexed again in the background, so that their postings get scores. Searches go on meanwhile.
+pub fn rescore(tx: &mut Tx) -> Result<()> {
+    tx.put(&RESCORED, &0)?;
+    index_after(tx, INDEX_DELAY)
+}
+
+/// Deletes what a search index stores beside its entries.
+pub fn erase_words(tx: &mut Tx) -> Result<()> {
+    tx.delete_table(&INDEXED);
+    tx.delete(&RESCORED)
+}
+
+/// Brings the postings of the next batch of pending records up to date. With any room that is left, it goes on with
+/// [`rescore`].
 pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
-    let (fields, Span { from, to }) = (fields(&index.field), Span::under(pending(index)));
-    let (upgrades, mut postings, mut bytes) = (upgrades::of(tx)?, 0, 0);
-    for (done, (mark, created)) in
-        tx.scan(&ENTRIES).from(&from).before(&to).take(BATCH_ROWS.get() + 1)?.iter().enumerate()
-    {
-        if done == BATCH_ROWS.get() || postings >= BATCH_POSTINGS || bytes >= BATCH_BYTES {
+    let Span { from, to } = Span::under(pending(index));
+    let (upgrades, mut batch) = (upgrades::of(tx)?, Batch::new(index));
+    for (mark, created) in tx.scan(&ENTRIES).from(&from).before(&to).take(BATCH_ROWS.get() + 1)? {
+        if batch.is_full() {
             return index_after(tx, BUILD_PAUSE);
         }
+        let record = tx.get_at(&RECORDS, &place(created))?.map(|row| row.upgraded(&upgrades)).transpose()?;
+        batch.index(tx, created, record.as_ref())?;
+        tx.delete_at(&ENTRIES, &mark)?;
+    }
+    let Some(after) = tx.get(&RESCORED)? else { return Ok(()) };
+    match batch.index_following(tx, after)? {
+        Some(last) => tx.put(&RESCORED, &last).and_then(|()| index_after(tx, INDEX_DELAY)),
+        None => tx.delete(&RESCORED),
+    }
+}
+
+/// The records whose words one command indexes.
+pub(super) struct Batch<'a> {
+    index: &'a FieldIndex,
+    fields: Vec<String>,
+    language: Option<Language>,
+    reader: FieldReader,
+    records: usize,
+    postings: usize,
+    bytes: usize,
+}
+
+impl<'a> Batch<'a> {
+    pub(super) fn new(index: &'a FieldIndex) -> Batch<'a> {
+        let (fields, language) = (fields(&index.field), language(&index.field));
+        let reader = FieldReader::of(indexed_names(&index.field));
+        Batch { index, fields, language, reader, records: 0, postings: 0, bytes: 0 }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.records >= BATCH_ROWS.get() || self.postings >= BATCH_POSTINGS || self.bytes >= BATCH_BYTES
+    }
+
+    /// Indexes the records after a `created` version until the batch is full. Returns the version from which the next
+    /// batch goes on, or `None` if no record is left.
+    fn index_following(&mut self, tx: &mut Tx, mut last: i64) -> Result<Option<i64>> {
+        for record in stored::batch(tx, last, BATCH_ROWS.get(), BATCH_BYTES)? {
+            if self.is_full() {
+                break;
+            }
+            self.index(tx, record.created, Some(&record))?;
+            last = record.created;
+        }
+        Ok(tx.scan(&RECORDS).after(&place(last)).first()?.map(|_| last))
+    }
+
+    /// Gives a record the postings of its words. One that has been deleted loses all.
+    pub(super) fn index(&mut self, tx: &mut Tx, created: i64, record: Option<&Record>) -> Result<()> {
         let mut words = BTreeMap::new();
-        if let Some(record) = tx.get_at(&RECORDS, &place(*created))? {
-            let record = record.upgraded(&upgrades)?;
-            bytes += record.json.len();
-            for (word, score) in Text::of(record.document()?.object(), &fields, language(&index.field)).word_scores() {
-                let value = if word.len() <= SCORED_BYTES_MAX { !(score.to_bits() as i64) } else { *created };
+        if let Some(record) = record {
+            self.bytes += record.json.len();
+            for (word, score) in Text::of(self.reader.read(record)?, &self.fields, self.language).word_scores() {
+                let value = if word.len() <= SCORED_BYTES_MAX { !(score.to_bits() as i64) } else { created };
                 words.insert(shortened(word).to_string(), value);
             }
         }
-        postings += replace_words(tx, index, *created, &words)?;
-        tx.delete_at(&ENTRIES, mark)?;
+        self.records += 1;
+        self.postings += replace_words(tx, self.index, created, &words)?;
+        Ok(())
     }
-    Ok(())
 }
 
 /// Gives a record the postings of `values`, by word. Returns how many it has written or deleted.

@@ -53,10 +53,10 @@ pub fn refuse(duplicates: &[Duplicate]) -> Result<()> {
 /// condition, or if one of its fields is null or missing.
 pub fn value(name: &str, document: &Document) -> Result<Option<SortKey>> {
     let layout = definition::layout(name);
-    if layout.iter().any(|key| document.key(&key.field).is_nothing()) || !definition::covers(name, document)? {
+    if layout.iter().any(|key| document.key(&key.field).is_nothing()) || !definition::covers(name, document.object())? {
         return Ok(None);
     }
-    Ok(definition::values(&layout, document, "").and_then(|mut values| values.pop_first()))
+    Ok(definition::values(&layout, document.object(), "").and_then(|mut values| values.pop_first()))
 }
 
 impl FieldIndex {

@@ -37,7 +37,7 @@ impl Document {
 
     /// The key under which the record is sorted and indexed by `field`.
     pub fn key(&self, field: &str) -> SortKey {
-        SortKey::of(self.value(field).as_deref())
+        self.object().key(field)
     }
 
     /// The value of `field`, unless its path passes through an array.
@@ -87,6 +87,11 @@ impl<'a> Object<'a> {
     /// Returns an item of an array as an object, or `None` if the item is not an object.
     pub fn of_item(item: &'a Value) -> Option<Object<'a>> {
         item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data: Fields::All(data) })
+    }
+
+    /// The key under which the record is sorted and indexed by `field`.
+    pub fn key(self, field: &str) -> SortKey {
+        SortKey::of(self.value(field).as_deref())
     }
 
     pub fn passes_through_array(self, field: &str) -> bool {

@@ -1,8 +1,9 @@
 //! A record as it is stored, and the rows that hold the records of one part of a table.
 
-use super::document::Document;
+use super::document::{Document, Object};
 use super::field;
 use super::outline::{self, Field};
+use super::selection::Selection;
 use super::upgrades::{self, Upgrade};
 use crate::api::inner::Patch;
 use sdk::prelude::*;
@@ -10,6 +11,7 @@ use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use wire::error::reasons::STORAGE;
 use wire::exact;
 
@@ -152,6 +154,26 @@ impl Record {
     }
 }
 
+/// Reads some top-level fields of one record after another. It parses a whole record only if a [`Selection`] cannot.
+pub struct FieldReader {
+    selection: Option<Selection>,
+    whole: Option<Document>,
+}
+
+impl FieldReader {
+    pub fn of(names: impl IntoIterator<Item = String>) -> FieldReader {
+        FieldReader { selection: Selection::of(names), whole: None }
+    }
+
+    /// Returns an object that has at least the record's id and the chosen fields.
+    pub fn read(&mut self, record: &Record) -> Result<Object<'_>> {
+        match self.selection.as_mut().and_then(|selection| selection.read(&record.id, &record.json)) {
+            Some(selected) => Ok(Object::of_selection(selected)),
+            None => Ok(self.whole.insert(record.document()?).object()),
+        }
+    }
+}
+
 /// What it takes to give a record's text its id.
 #[derive(Clone, Copy)]
 pub enum OwnId {
@@ -185,14 +207,18 @@ pub fn place(created: i64) -> SortKey {
 /// Returns the records after a `created` version, up to a number of records and about a number of bytes.
 pub fn batch(rows: &impl Read, after: i64, count: usize, bytes: usize) -> Result<Vec<Record>> {
     let (upgrades, mut records, mut total) = (upgrades::of(rows)?, vec![], 0);
-    for (_, row) in rows.scan(&RECORDS).after(&place(after)).within(bytes).take(count)? {
-        let record = row.upgraded(&upgrades)?;
-        total += record.json.len();
-        records.push(record);
-        if total > bytes {
-            break;
+    let _ = rows.scan(&RECORDS).after(&place(after)).each(&mut |row| {
+        if records.len() == count {
+            return Ok(ControlFlow::Break(()));
         }
-    }
+        let record = row.value()?.upgraded(&upgrades)?;
+        total += record.json.len();
+        if total > bytes && !records.is_empty() {
+            return Ok(ControlFlow::Break(()));
+        }
+        records.push(record);
+        Ok(ControlFlow::Continue(()))
+    })?;
     Ok(records)
 }
 

@@ -64,7 +64,7 @@ impl<'a> Found<'a> {
     /// so that the record is returned once.
     pub fn is_repeat(&self, rows: &impl Read, plan: &Plan, document: &Document, id: &str) -> Result<bool> {
         for index in &plan.repeats {
-            let values = index.stored_values(rows, document, id)?;
+            let values = index.stored_values(rows, document.object(), id)?;
             let mut entries = values.iter().map(|value| index.by_value().then(value).then(&SortKey::text(id)));
             if entries.any(|entry| entry < self.key && covers(&plan.spans, &entry)) {
                 return Ok(true);
