@@ -1,7 +1,7 @@
 // Prepares the request of a call for JSON, in the client and in deployed code.
 
 import { keepUndefined } from "./ids.js";
-import { toPlainJson } from "./json.js";
+import { isPlainJson, toPlainJson } from "./json.js";
 
 /** @import { Binary, JsonPath } from "./json.js" */
 
@@ -43,6 +43,7 @@ export const BYTES_FIELDS = {
  * @param {(binary: Binary) => unknown} toBase64
  */
 export function plainRequest(service, endpoint, request, toBase64) {
+  if (isReady(request)) return request;
   const inner = String(service).split(".").pop()?.toLowerCase() ?? "";
   const name = `${inner}.${endpoint}`.toLowerCase();
   /** @type {(binary: Binary, path: JsonPath) => unknown} */
@@ -54,6 +55,15 @@ export function plainRequest(service, endpoint, request, toBase64) {
     return takesBytes ? toBase64(binary) : undefined;
   };
   return toPlainJson(withoutExpansions(name, keepUndefined(service, endpoint, request)), "the request", { bytes });
+}
+
+/**
+ * Returns whether a request can be sent as it is, whatever its endpoint.
+ * @param {any} request
+ */
+function isReady(request) {
+  if (!request || request.writes || request.record?._expand) return false;
+  return isPlainJson(request) && !Object.values(request).includes(undefined);
 }
 
 /**

@@ -21,6 +21,8 @@ const STREAMS = [
   ...["file.Download", "function.Tail", "helloworld.Stream", "lists.Events", "location.Follow", "mq.Subscribe"],
   ...["notes.Events", "package.Serve", "stream.Subscribe", "user.Events"],
 ];
+/** The methods of `db` that are part of the snapshot, because making one takes as long as calling it. */
+const PREPARED_DB_METHODS = ["aggregate", "batch", "count", "create", "delete", "get", "read", "search", "sql", "transact", "update"];
 const [FIRST_POLL_MS, LONGEST_POLL_MS] = [25, 2000];
 /** @type {string[]} */
 let membersOfScript = [];
@@ -30,7 +32,10 @@ let membersOfScript = [];
  * finds them in the source, because a getter cannot tell such a read from that in `commons.cache.get()`.
  * @param {string[]} names
  */
-export const leaveToScript = (names) => void (membersOfScript = names);
+export function leaveToScript(names) {
+  membersOfScript = names;
+  if (names.includes("db")) delete Object.getPrototypeOf(Reflect.get(globalThis, "commons")).db;
+}
 
 /**
  * Returns an object like `commons`.
@@ -47,6 +52,7 @@ export function newClient(call, stream, isOfScript = (name) => membersOfScript.i
     transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
   };
   addServices(commons, isOfScript);
+  for (const name of PREPARED_DB_METHODS) void Reflect.get(commons, "db")[name];
   return commons;
 }
 
@@ -83,7 +89,7 @@ function inherit(target, make) {
     get(made, name, receiver) {
       if (typeof name === "string" && !(name in made) && /^(?!then$|toJSON$)[a-z]/i.test(name)) {
         const value = make(name);
-        if (value) Object.defineProperty(made, name, { value, writable: true });
+        if (value) Object.defineProperty(made, name, { value, writable: true, configurable: true });
       }
       return Reflect.get(made, name, receiver);
     },
@@ -98,7 +104,14 @@ function methodOf(commons, service, name) {
     return (request, options) => open(commons, service, endpoint, request, options);
   }
   /** @type {Method} */
-  const call = async (request, options) => commons.call(service, endpoint, request ?? {}, only("key", options));
+  const call = (request, options) => {
+    // An async function would need another promise, and two more callbacks.
+    try {
+      return Promise.resolve(commons.call(service, endpoint, request ?? {}, options && only("key", options)));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
   if (!service.includes("-")) return withPaging(call);
   // Only the node knows which endpoints of an installation are streams. It says so without running anything.
   return withPaging(async (request, options) => {

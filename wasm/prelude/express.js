@@ -81,6 +81,10 @@ export class ServerResponse {
 
   /** @param {string | object} name @param {unknown} [value] */
   set(name, value) {
+    if (typeof name === "string" && typeof value === "string") {
+      this.#headers.set(name, value);
+      return this;
+    }
     for (const [key, values] of typeof name === "string" ? [[name, value]] : Object.entries(name)) {
       this.#headers.delete(key);
       for (const one of [values].flat()) this.#headers.append(key, one);

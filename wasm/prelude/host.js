@@ -106,16 +106,28 @@ export function watch(stream, onLeft) {
  * @param {() => Promise<T>} begin
  */
 export async function inTurn(begin) {
-  if (onBlockedCall) await new Promise(onBlockedCall);
-  calls++;
-  const turn = inFlight.take();
+  const turn = takeTurn();
   if (turn) await turn;
   try {
     return await begin();
   } finally {
-    calls--;
-    inFlight.give();
+    endTurn();
   }
+}
+
+/**
+ * The first half of `inTurn`. Returns a promise only if the call has to wait for it.
+ * @returns {Promise<unknown> | undefined}
+ */
+export function takeTurn() {
+  if (onBlockedCall) return new Promise(onBlockedCall);
+  calls++;
+  return inFlight.take();
+}
+
+export function endTurn() {
+  calls--;
+  inFlight.give();
 }
 
 /**
@@ -128,12 +140,6 @@ export function pending(call) {
   calls++;
   return call.finally(() => calls--);
 }
-
-/**
- * Makes a host call.
- * @type {(operation: string, head: unknown[], data: string | ArrayBuffer) => Promise<Reply>}
- */
-export const request = (operation, head, data) => inTurn(() => send(operation, head, data));
 
 /**
  * @param {boolean} repeats @param {boolean} isOfScript Whether the script sets the timer, and not the prelude.

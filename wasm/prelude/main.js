@@ -6,6 +6,7 @@
 // visitor who leaves only aborts the request's signal and cancels the response's stream.
 
 import "./builtins.js";
+import "./warm-up.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest, prepareActors } from "./actor.js";
 import { hasReads } from "./bodies.js";
 import { newClient } from "./client.js";

@@ -5,7 +5,7 @@ import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
 import { AbortSignal as Signals } from "./events.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
-import { Permits, host, inTurn, pending, request, send } from "./host.js";
+import { Permits, endTurn, host, inTurn, pending, send, takeTurn } from "./host.js";
 import { requestOf } from "./json.js";
 
 /** The host allows this many fetches and streams to be open. */
@@ -171,9 +171,17 @@ export class CommonsError extends Error {
  * @param {string} service @param {string} endpoint
  */
 export function failureOf(service, endpoint) {
-  const error = new CommonsError();
-  return (/** @type {import("./host.js").HostError} */ fields) =>
-    Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` }, fields.failed_at && { failedAt: fields.failed_at });
+  const error = new Error();
+  return (/** @type {import("./host.js").HostError} */ fields) => asCommonsError(error, `${service}.${endpoint}`, fields);
+}
+
+/**
+ * Turns a plain error, which is faster to make, into the error of a call that has failed.
+ * @param {Error} error @param {string} called @param {import("./host.js").HostError} fields
+ */
+function asCommonsError(error, called, fields) {
+  Object.setPrototypeOf(error, CommonsError.prototype).name = "CommonsError";
+  return Object.assign(error, fields, { message: `${called}: ${fields.detail}` }, fields.failed_at && { failedAt: fields.failed_at });
 }
 
 /**
@@ -205,11 +213,20 @@ function classified(error, prefix) {
 export function callWith(prefix) {
   /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
   return async function call(service, endpoint, body = {}, options = {}) {
-    const failure = failureOf(service, endpoint);
+    // The error is made now, while the stack still has the script's frames.
+    const error = new Error();
     const json = JSON.stringify(requestOf(service, endpoint, body));
-    const reply = await request("call", [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
+    const head = [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")];
+    const turn = takeTurn();
+    if (turn) await turn;
+    let reply;
+    try {
+      reply = await send("call", head, json);
+    } finally {
+      endTurn();
+    }
     if (!reply.error) return parseReply(service, endpoint, reply);
-    throw classified(failure(reply.error), prefix);
+    throw classified(asCommonsError(error, `${service}.${endpoint}`, reply.error), prefix);
   };
 }
 

@@ -45,6 +45,26 @@ async fn deployed_code_has_the_methods_of_the_client() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_prepared_methods_of_db_are_new_in_each_call_and_give_way_to_the_script() -> Result<()> {
+    const CHANGES_METHOD: &str = "export default async function changeMethod() {
+            const isNew = commons.db.get.isUsed === undefined;
+            commons.db.get.isUsed = true;
+            const error = await commons.db.get({ table: 'missing/t', id: 'a' }).catch((error) => error);
+            return { isNew, error: [error instanceof CommonsError, error.name, error.stack.includes('changeMethod')] };
+        }";
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("changes", CHANGES_METHOD, json!({})).await?;
+    for _ in 0..3 {
+        let expected = json!({"isNew": true, "error": [true, "CommonsError", true]});
+        assert_eq!(http.invoke("changes", json!({})).await?, expected);
+    }
+    http.deploy("own", "export default () => ({ db: (commons.db ??= 'own') })", json!({})).await?;
+    assert_eq!(http.invoke("own", json!({})).await?, json!({"db": "own"}));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
     const PASSWORD: &str = "Qz8!vKw3#pXj";
     let node = node().await?;

@@ -76,6 +76,7 @@ const MODULES: &[(&str, &str)] = modules![
     "trigger.js",
     "url.js",
     "visitor.js",
+    "warm-up.js",
     "webidl.js",
     "workflow.js",
 ];
