@@ -3,22 +3,25 @@
 use super::grant::Grant;
 use super::held::Held;
 use super::tape::{Clock, Tape};
+use super::task;
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
 use guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Write;
+use std::io::{BufWriter, Write};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use wire::Rfc3339;
 
+/// The pipe to the node, which all requests share.
+pub type Output = Arc<Mutex<BufWriter<File>>>;
 type OnReply = Box<dyn FnOnce(Reply) + Send>;
 
 pub struct Link {
     id: u64,
-    output: Arc<Mutex<File>>,
+    output: Output,
     calls: AtomicU32,
     waiting: Mutex<BTreeMap<u32, OnReply>>,
     cancelled: AtomicBool,
@@ -39,7 +42,7 @@ pub struct Waits {
 }
 
 impl Link {
-    pub fn new(id: u64, output: Arc<Mutex<File>>, grant: Grant) -> Link {
+    pub fn new(id: u64, output: Output, grant: Grant) -> Link {
         let (calls, waiting, cancelled, tape, has_idled, waits, held) = Default::default();
         Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, held, grant }
     }
@@ -95,6 +98,9 @@ impl Link {
     pub fn send(&self, message: &FromWorker) {
         let bytes = frame(message);
         let _ = lock(&self.output).write_all(&bytes);
+        // Each write to the pipe wakes the node, so the guests that are about to run get to add their messages.
+        let output = self.output.clone();
+        task::postpone_if_busy(move || drop(lock(&output).flush()));
     }
 
     /// Makes a host call. See [`Link::request`].

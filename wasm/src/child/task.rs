@@ -21,12 +21,15 @@ thread_local! {
     static BEFORE_POLL: Cell<(Usage, Usage)> = Cell::default();
 }
 
-static READY: Mutex<Ready> = Mutex::new(Ready { tasks: VecDeque::new(), is_thread_coming: false });
+static READY: Mutex<Ready> =
+    Mutex::new(Ready { tasks: VecDeque::new(), is_thread_coming: false, postponed: Vec::new() });
 
 /// The tasks that wait for a thread. While there is one, a thread is coming, so no task waits for another's poll.
 struct Ready {
     tasks: VecDeque<Arc<Task>>,
     is_thread_coming: bool,
+    /// What the thread that is coming does first.
+    postponed: Vec<Box<dyn FnOnce() + Send>>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -45,6 +48,18 @@ struct Task {
 pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
     let work = Mutex::new(Some((future.boxed(), Usage::default())));
     Arc::new(Task { work, is_queued: AtomicBool::new(false), runtime: Handle::current() }).wake();
+}
+
+/// Does `work` now, unless tasks are waiting for a thread. It is then left to the thread that is coming for them, and so
+/// never waits for a poll.
+pub fn postpone_if_busy(work: impl FnOnce() + Send + 'static) {
+    let mut ready = lock(&READY);
+    if ready.tasks.is_empty() {
+        drop(ready);
+        work();
+    } else {
+        ready.postponed.push(Box::new(work));
+    }
 }
 
 /// Returns the CPU time that the running task has used, on all the threads that have polled it.
@@ -103,8 +118,12 @@ fn wake_thread_if_needed(mut ready: MutexGuard<'_, Ready>) {
 fn poll_ready_tasks() {
     let mut ready = lock(&READY);
     ready.is_thread_coming = false;
-    while let Some(task) = ready.tasks.pop_front() {
+    let mut postponed = std::mem::take(&mut ready.postponed);
+    loop {
+        let task = ready.tasks.pop_front();
         wake_thread_if_needed(ready);
+        postponed.drain(..).for_each(|work| work());
+        let Some(task) = task else { return };
         task.poll();
         ready = lock(&READY);
     }
@@ -129,8 +148,33 @@ mod tests {
     use super::*;
     use futures::channel::oneshot;
 
+    /// The tests share the queue of tasks.
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+
+    #[test]
+    fn postponed_work_waits_for_the_next_thread_but_not_for_a_poll() {
+        let _alone = lock(&ONE_AT_A_TIME);
+        let runtime = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
+        let _entered = runtime.enter();
+        let (release_thread, released) = std::sync::mpsc::channel::<()>();
+        runtime.spawn_blocking(move || released.recv());
+        let (report, events) = std::sync::mpsc::channel();
+        let reporter = |event| {
+            let report = report.clone();
+            move || report.send(event).unwrap()
+        };
+        postpone_if_busy(reporter("work without a task"));
+        let report_poll = reporter("poll");
+        spawn(async move { report_poll() });
+        postpone_if_busy(reporter("postponed work"));
+        assert_eq!(events.try_iter().collect::<Vec<_>>(), ["work without a task"]);
+        drop(release_thread);
+        assert_eq!(events.iter().take(2).collect::<Vec<_>>(), ["postponed work", "poll"]);
+    }
+
     #[test]
     fn a_waiting_task_frees_its_thread_and_is_charged_only_its_own_time() {
+        let _alone = lock(&ONE_AT_A_TIME);
         let runtime = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
         let (_entered, (wake, woken), (report, reported)) = (runtime.enter(), oneshot::channel(), oneshot::channel());
         let (short, long) = (Duration::from_millis(5), Duration::from_millis(200));
@@ -144,5 +188,7 @@ mod tests {
             wake.send(()).unwrap();
         });
         assert!((short..long).contains(&runtime.block_on(reported).unwrap()));
+        // A thread may still be coming, and the next test would wait for it.
+        runtime.block_on(runtime.spawn_blocking(|| ())).unwrap();
     }
 }

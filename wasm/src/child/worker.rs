@@ -4,7 +4,7 @@ use super::call::{self, Call};
 use super::command::Command;
 use super::component::HttpComponent;
 use super::grant::Grant;
-use super::link::Link;
+use super::link::{Link, Output};
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
 use super::simulated::Simulated;
@@ -15,7 +15,7 @@ use futures::FutureExt;
 use guest::engine::{Delivery, Failure, Invocation, Limits, Report};
 use guest::http::HttpResponse;
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::io::BufWriter;
 use std::os::fd::AsFd;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
@@ -50,7 +50,7 @@ enum Compiled {
 struct Worker {
     engine: Engine,
     scheduler: Arc<Scheduler>,
-    output: Arc<Mutex<File>>,
+    output: Output,
     quickjs: Mutex<Option<Arc<QuickJs>>>,
     programs: Mutex<BTreeMap<u64, Arc<Program>>>,
     requests: Mutex<BTreeMap<u64, Arc<Link>>>,
@@ -62,7 +62,7 @@ pub fn main(cache: PathBuf) -> Result<()> {
     let worker = Arc::new(Worker {
         engine: super::engine()?,
         scheduler: Scheduler::new(cores),
-        output: Arc::new(Mutex::new(std::io::stdout().as_fd().try_clone_to_owned()?.into())),
+        output: Arc::new(Mutex::new(BufWriter::new(std::io::stdout().as_fd().try_clone_to_owned()?.into()))),
         quickjs: Mutex::default(),
         programs: Mutex::default(),
         requests: Mutex::default(),
