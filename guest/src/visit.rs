@@ -125,29 +125,31 @@ async fn visit<S: PublicService>(cx: Cx, request: VisitRequest<S>, mut sink: Sin
         departure: departure.shared(),
         state: Mutex::default(),
     };
-    let forward = async move {
+    let forward = async {
         while let Ok(Some(part)) = sink.unless_closed(unsent.next()).await {
             if sink.send(part).await.is_err() {
                 break;
             }
         }
-        drop(present);
+        drop((unsent, present));
     };
-    join(answer::<S>(visitor, serve), forward).await.0
+    if let Some(last) = join(answer::<S>(visitor, serve), forward).await.0? {
+        // An error is ignored, because it only means that the visitor has disconnected.
+        let _ = sink.send(last.is_last(true)).await;
+    }
+    Ok(())
 }
 
-async fn answer<S: PublicService>(visitor: Visitor, serve: Serve) -> Result<()> {
+/// Returns the part that completes the response, if one must still be sent. For most requests it is the only part.
+async fn answer<S: PublicService>(visitor: Visitor, serve: Serve) -> Result<Option<Part>> {
     let result = S::answer(&visitor.cx, serve, Some(&visitor)).await;
     let progress = visitor.state().progress;
-    let last = match progress {
-        Progress::Waiting => Part::default().response(Some(result?)),
-        Progress::Written => result.map(|_| Part::default())?,
-        Progress::Streaming => return result.map(drop),
-        Progress::Complete => return Ok(()),
-    };
-    // An error is ignored, because it only means that the visitor has disconnected.
-    let _ = visitor.send(last.is_last(true)).await;
-    Ok(())
+    match progress {
+        Progress::Waiting => result.map(|response| Some(Part::default().response(Some(response)))),
+        Progress::Written => result.map(|_| Some(Part::default())),
+        Progress::Streaming => result.map(|_| None),
+        Progress::Complete => Ok(None),
+    }
 }
 
 async fn signal<S>(cx: Cx, SignalRequest { body, .. }: SignalRequest<S>) -> Result<()> {
