@@ -130,6 +130,7 @@ pub fn service() -> Service {
         .table(&history::PAST)
         .table(&history::REPLACED)
         .table(&postings::INDEXED)
+        .row(&postings::FIRST_PENDING)
         .row(&postings::RESCORED)
         .handler(|cx, req| writes::create(cx, None, req))
         .handler(|cx, req| reads::read(cx, None, req))

@@ -113,7 +113,7 @@ fn the_postings_rank_records_exactly_as_their_text_does() {
     let words: Vec<String> = words.split(' ').map(String::from).chain(long).collect();
     let text = |most: usize| vec(select(words.clone()), 1..most).prop_map(|words| words.join(" "));
     let write = (0..12_usize, text(9), vec(text(4), 0..3), 0..3_usize, any::<bool>());
-    let search = (text(3), prop::bool::weighted(0.2), select(&["", "k == 1", "k > 0"][..]));
+    let search = (text(3), prop::bool::weighted(0.2), select(&["", "k == 1", "k > 0", "k == 1 and id != '3'"][..]));
     let case = (vec(write, 8..24), vec(search, 12), select(&["", "spanish"][..]));
     proptest!(ProptestConfig::with_cases(40), |((writes, searches, language) in case)| {
         let (s, fields) = (holding(0, json!([])), ["title".to_string(), "tags".to_string()]);

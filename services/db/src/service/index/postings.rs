@@ -32,6 +32,9 @@ use std::time::Duration;
 /// search index.
 pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").large();
 
+/// No pending record has a lower `created` version than this. Scans begin here, because the storage engine would
+/// otherwise step over every mark that has been deleted since its last compaction.
+pub static FIRST_PENDING: Row<i64> = Row::new("first_pending");
 /// The `created` version of the last record that [`rescore`] has reached. The row exists only while that runs.
 pub static RESCORED: Row<i64> = Row::new("words_rescored");
 
@@ -92,6 +95,12 @@ fn pending(index: &FieldIndex) -> SortKey {
     index.by_value()
 }
 
+/// Returns the range that has the marks of all pending records.
+fn pending_span(rows: &impl Read, index: &FieldIndex) -> Result<Span> {
+    let first = rows.get_or_default(&FIRST_PENDING)?;
+    Ok(Span { from: pending(index).then(&place(first)), to: pending(index).end() })
+}
+
 fn shortened(word: &str) -> &str {
     &word[..word.floor_char_boundary(WORD_BYTES_MAX)]
 }
@@ -106,13 +115,17 @@ fn of_word(index: &FieldIndex, word: &str) -> SortKey {
     starting(index, word).then(&SortKey(vec![0]))
 }
 
+fn posting(index: &FieldIndex, word: &str, created: i64) -> SortKey {
+    SortKey([&index.number.to_be_bytes()[..], &[1], shortened(word).as_bytes(), &[0], &created.to_be_bytes()].concat())
+}
+
 /// Returns the ranges of index entries that cover every record containing `term`.
-pub fn spans(index: &FieldIndex, term: &Term) -> Vec<Span> {
+pub fn spans(rows: &impl Read, index: &FieldIndex, term: &Term) -> Result<Vec<Span>> {
     let postings: BTreeSet<SortKey> = match term {
         Term::Word(stems) => stems.iter().map(|stem| of_word(index, stem)).collect(),
         Term::Prefix(start) => [starting(index, start)].into(),
     };
-    std::iter::once(pending(index)).chain(postings).map(Span::under).collect()
+    Ok(std::iter::once(pending_span(rows, index)?).chain(postings.into_iter().map(Span::under)).collect())
 }
 
 /// Returns whether the [`spans`] of a term cover the postings of a stored word.
@@ -150,7 +163,8 @@ pub struct Scorer<'a> {
 
 impl<'a> Scorer<'a> {
     pub fn new(rows: &impl Read, index: &'a FieldIndex, wanted: &'a Wanted) -> Result<Scorer<'a>> {
-        let marks = rows.scan(&ENTRIES).only(&pending(index)).take(PENDING_LISTED_MAX.get())?;
+        let Span { from, to } = pending_span(rows, index)?;
+        let marks = rows.scan(&ENTRIES).from(&from).before(&to).take(PENDING_LISTED_MAX.get())?;
         let is_short = marks.len() < PENDING_LISTED_MAX.get();
         Ok(Scorer { index, wanted, pending: is_short.then(|| marks.into_iter().map(|(_, created)| created).collect()) })
     }
@@ -169,7 +183,7 @@ impl<'a> Scorer<'a> {
             let Some(form) = term.only_form() else { continue };
             let score = match known.filter(|(read, _)| *read == term) {
                 Some((_, score)) => Some(score),
-                None => match rows.get_at(&ENTRIES, &of_word(self.index, form).then(&place(created)))? {
+                None => match rows.get_at(&ENTRIES, &posting(self.index, form, created))? {
                     Some(value) => score_of(value),
                     None => return Ok(Verdict::NoMatch),
                 },
@@ -196,7 +210,7 @@ pub fn record(
     if *entry != mark && term.only_form().is_none() {
         let words = view.get_at(&INDEXED, &created)?.unwrap_or_default();
         let first = words.iter().find(|word| covers(term, word));
-        if first.is_none_or(|word| of_word(index, word).then(&place(created)) != *entry) {
+        if first.is_none_or(|word| posting(index, word, created) != *entry) {
             return Ok(None);
         }
     }
@@ -216,6 +230,9 @@ pub fn update(tx: &mut Tx, index: &FieldIndex, created: i64, old_and_new: [Optio
 /// Marks a record as pending.
 pub fn mark(tx: &mut Tx, index: &FieldIndex, created: i64) -> Result<()> {
     tx.put_at(&ENTRIES, &pending(index).then(&place(created)), &created)?;
+    if created < tx.get_or_default(&FIRST_PENDING)? {
+        tx.put(&FIRST_PENDING, &created)?;
+    }
     if tx.timer(TIMER)?.is_some() { Ok(()) } else { index_after(tx, INDEX_DELAY) }
 }
 
@@ -232,22 +249,25 @@ pub fn rescore(tx: &mut Tx) -> Result<()> {
 /// Deletes what a search index stores beside its entries.
 pub fn erase_words(tx: &mut Tx) -> Result<()> {
     tx.delete_table(&INDEXED);
+    tx.delete(&FIRST_PENDING)?;
     tx.delete(&RESCORED)
 }
 
 /// Brings the postings of the next batch of pending records up to date. With any room that is left, it goes on with
 /// [`rescore`].
 pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
-    let Span { from, to } = Span::under(pending(index));
+    let Span { from, to } = pending_span(tx, index)?;
     let (upgrades, mut batch) = (upgrades::of(tx)?, Batch::new(index));
     for (mark, created) in tx.scan(&ENTRIES).from(&from).before(&to).take(BATCH_ROWS.get() + 1)? {
         if batch.is_full() {
+            tx.put(&FIRST_PENDING, &created)?;
             return index_after(tx, BUILD_PAUSE);
         }
         let record = tx.get_at(&RECORDS, &place(created))?.map(|row| row.upgraded(&upgrades)).transpose()?;
         batch.index(tx, created, record.as_ref())?;
         tx.delete_at(&ENTRIES, &mark)?;
     }
+    tx.put(&FIRST_PENDING, &i64::MAX)?;
     let Some(after) = tx.get(&RESCORED)? else { return Ok(()) };
     match batch.index_following(tx, after)? {
         Some(last) => tx.put(&RESCORED, &last).and_then(|()| index_after(tx, INDEX_DELAY)),
@@ -310,10 +330,10 @@ impl<'a> Batch<'a> {
 fn replace_words(tx: &mut Tx, index: &FieldIndex, created: i64, values: &BTreeMap<String, i64>) -> Result<usize> {
     let old = tx.get_at(&INDEXED, &created)?.unwrap_or_default();
     let words: BTreeSet<String> = values.keys().cloned().collect();
-    let posting = |word: &String| of_word(index, word).then(&place(created));
-    old.difference(&words).try_for_each(|word| tx.delete_at(&ENTRIES, &posting(word)))?;
+    let key = |word: &String| posting(index, word, created);
+    old.difference(&words).try_for_each(|word| tx.delete_at(&ENTRIES, &key(word)))?;
     // A word's score depends on the length of its string, so nearly every edit changes all of them.
-    values.iter().try_for_each(|(word, value)| tx.put_at(&ENTRIES, &posting(word), value))?;
+    values.iter().try_for_each(|(word, value)| tx.put_at(&ENTRIES, &key(word), value))?;
     if old != words {
         if words.is_empty() { tx.delete_at(&INDEXED, &created) } else { tx.put_at(&INDEXED, &created, &words) }?;
     }

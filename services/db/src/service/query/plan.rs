@@ -236,8 +236,9 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
     let (mut plans, mut indexes) = (vec![], vec![]);
     for index in ready {
         if field::is_search(&index.field) {
-            let search = goal.search.filter(|(name, _)| *name == index.field);
-            plans.extend(search.into_iter().flat_map(|(_, wanted)| by_words(index, wanted)));
+            if let Some((_, wanted)) = goal.search.filter(|(name, _)| *name == index.field) {
+                plans.extend(by_words(rows, index, wanted)?);
+            }
             continue;
         }
         indexes.push(index);
@@ -398,16 +399,16 @@ fn for_extra(index: &FieldIndex, id: i64, extra: Extra, goal: &Goal) -> Plan {
 }
 
 /// One plan for each of the longest words of a search, which are likely to be its rarest.
-fn by_words(index: &FieldIndex, wanted: &Wanted) -> Vec<Plan> {
+fn by_words(rows: &impl Read, index: &FieldIndex, wanted: &Wanted) -> Result<Vec<Plan>> {
     let mut terms: Vec<_> = wanted.terms().collect();
     terms.sort_by_key(|term| (term.only_form().is_none(), std::cmp::Reverse(term.texts()[0].len())));
     let plan = |(term, rank): (&Term, i64)| {
-        let (id, spans) = (index.number + 2 + (rank << KIND_SHIFT), postings::spans(index, term));
-        Plan {
+        let (id, spans) = (index.number + 2 + (rank << KIND_SHIFT), postings::spans(rows, index, term)?);
+        Ok(Plan {
             term: Some((index.clone(), term.clone())),
             limited: BTreeSet::from([format!("word {rank}")]),
             ..Plan::new(id, Some(index.field.clone()), spans, Sequence::Unordered, Reach::Points)
-        }
+        })
     };
     terms.into_iter().take(TERMS_MAX).zip(0..).map(plan).collect()
 }

@@ -14,7 +14,7 @@ use crate::service::record::text::Text;
 use crate::service::record::{field, outline};
 use sdk::prelude::*;
 use serde_json::Value;
-use service_support_query::sort_key::SortKey;
+use service_support_query::sort_key::{Direction, SortKey};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -56,7 +56,10 @@ impl<'a> Step<'a> {
         let last = given(std::mem::take(&mut self.out.resume)).or_else(paged);
         let expected = if plan.is_ordered() { req.want as usize } else { usize::MAX };
         let mut selection = self.names().and_then(Selection::of);
-        let compared = walk::walk(rows, plan, *direction, last.as_ref(), expected, &mut |mut found| {
+        // Rows are cheaper to read forwards. Backwards pays only if the first rows are likely to fill the page.
+        let is_sorted_afterwards = !plan.is_ordered() && !req.order_by.is_empty();
+        let reading = if is_sorted_afterwards { Direction::Ascending } else { *direction };
+        let compared = walk::walk(rows, plan, reading, last.as_ref(), expected, &mut |mut found| {
             let before = relations.left();
             self.visit(rows, &mut found, selection.as_mut())?;
             self.out.plan.examined += 1 + (before.rows - relations.left().rows) as i32;
@@ -120,7 +123,7 @@ impl<'a> Step<'a> {
         let known = self.plan.term.as_ref().map(|(_, term)| term).zip(found.score);
         let score = match scorer.as_ref().map(|scorer| scorer.judge(rows, found.created, known)).transpose()? {
             Some(Verdict::NoMatch) => return Ok(()),
-            Some(Verdict::Score(score)) if **query == ALWAYS => {
+            Some(Verdict::Score(score)) if self.plan.is_exact || **query == ALWAYS => {
                 let key = self.count_scored(score, found.created);
                 return self.offer(rows, key, || Match::Unread(found.created));
             }
