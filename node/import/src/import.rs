@@ -145,16 +145,19 @@ impl Writer<'_> {
 
     async fn send(&self, rows: &[Row]) -> Result<Value, client::Error> {
         let mut writes: Vec<Value> = rows.iter().map(|row| self.request(row)).collect();
+        // The writes are moved into the request, because `json!` would copy every record.
         let Some(database) = self.database else {
-            return self.client.call_json("db", "Batch", &json!({ "table": self.table, "writes": writes })).await;
+            let mut request = json!({ "table": self.table });
+            request["writes"] = writes.into();
+            return self.client.call_json("db", "Batch", &request).await;
         };
         writes.iter_mut().for_each(|write| write["table"] = self.table.into());
-        let request = json!({
+        let mut request = json!({
             "database": database,
-            "writes": writes,
             "restore_deleted": self.restores_deleted,
             "skip_changed": self.skips_changed,
         });
+        request["writes"] = writes.into();
         self.client.call_json("db", "Import", &request).await
     }
 
