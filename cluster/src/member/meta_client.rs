@@ -81,7 +81,7 @@ impl MemberState {
     }
 
     /// Returns the nodes that may lead meta, the likeliest first.
-    fn leader_candidates(&self) -> Vec<NodeId> {
+    pub(super) fn leader_candidates(&self) -> Vec<NodeId> {
         let meta = self.current_meta();
         let leader = self.handles.get(&GroupId::META).and_then(|handle| handle.leader());
         let leader = leader.and_then(|replica| meta.topology.node_of(GroupId::META, replica));

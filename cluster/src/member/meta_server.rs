@@ -154,11 +154,14 @@ impl MemberState {
         MetaResponse::removal(node, self.parts.meta.active)
     }
 
+    /// Names the meta leader. A node without a replica of meta does not know it, and names a node that has one.
     pub(super) fn redirect(&self) -> MetaResponse {
         let meta = self.current_meta();
-        let leader = self.handles.get(&GroupId::META).and_then(|handle| handle.leader());
-        let node =
-            leader.and_then(|replica| meta.topology.node_of(GroupId::META, replica)).filter(|node| *node != self.me());
+        let node = match self.meta_replica() {
+            Some((handle, _)) => handle.leader().and_then(|replica| meta.topology.node_of(GroupId::META, replica)),
+            None => self.leader_candidates().into_iter().next(),
+        };
+        let node = node.filter(|node| *node != self.me());
         MetaResponse::Elsewhere(node.and_then(|node| Some((node, meta.node(node)?.listen.clone()))))
     }
 

@@ -184,6 +184,25 @@ async fn foreign_and_duplicate_nodes_are_rejected_with_a_reason() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_joins_through_a_member_that_has_no_replica_of_meta() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 4, groups: 1 }, None).await?;
+    cluster.settled(TIMEOUT).await?;
+    let mut outsider = None;
+    for (number, node) in cluster.nodes.iter().enumerate() {
+        let status = cluster.status(number).await?;
+        let groups = status["groups"].as_array().context("the status lists no groups")?;
+        let holders = groups.iter().find(|group| group["id"] == 0).and_then(|meta| meta["nodes"].as_array());
+        if holders.is_none_or(|holders| !holders.contains(&status["node"])) {
+            outsider = Some(node);
+        }
+    }
+    let outsider = outsider.context("every node has a replica of meta")?;
+    let setup = Setup::new(Verb::Start)?.arg("--join").arg(outsider.listen().to_string());
+    setup.arg("--secret-file").arg(outsider.path("secret")).start().await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_from_before_the_upgrade_does_not_start_in_the_upgraded_cluster() -> Result<()> {
     let mut cluster = start_three_nodes().await?;
     let node = &mut cluster.nodes[2];
