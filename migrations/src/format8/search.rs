@@ -20,10 +20,12 @@ fn start_reindexing(tx: &mut Tx, _: &mut Visit) -> Result<()> {
 
 /// The entity is a database, whose tables are sections, or a part of a standalone table.
 fn start_rescoring(tx: &mut Tx, _: &mut Visit) -> Result<()> {
+    if !tx.key().contains('/') {
+        return postings::rescore(tx);
+    }
     // An earlier step has reported a schema that cannot be read.
     let schema = catalog::stored(tx).ok().flatten();
-    let tables = schema.iter().flat_map(|schema| schema.tables.keys()).map(String::as_str);
-    for name in tables.chain([""]) {
+    for name in schema.iter().flat_map(|schema| schema.tables.keys()) {
         let mut section = tx.section(name);
         if section.scan(&INDEXED).first()?.is_some() {
             postings::rescore(&mut section)?;

@@ -17,7 +17,7 @@ const BATCHES_MAX: usize = 100;
 /// the next page does not repeat that folder.
 pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
     let (start, last_folder) = req.cursor.split_once('/').unwrap_or((&req.cursor, ""));
-    let mut room = if req.limit == 0 { DEFAULT_LIMIT } else { req.limit };
+    let mut room = if req.limit <= 0 { DEFAULT_LIMIT } else { req.limit };
     let mut next =
         NamesRequest { prefix: req.prefix.clone(), without: last_folder.into(), limit: room, cursor: start.into() };
     let mut page = ListResponse::default();

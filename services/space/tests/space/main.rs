@@ -184,6 +184,9 @@ fn large_folders_share_a_page_and_no_name_is_skipped_with_them() {
         listed.sort();
         assert_eq!(listed, all, "{limit} a page");
     }
+    (0..10).for_each(|n| _ = create(&space, &format!("e{n}"), b"", "private").unwrap());
+    let page = space.call(ListRequest { limit: -1, ..Default::default() }).unwrap();
+    assert_eq!(page.objects.len(), 100, "a negative limit means the default");
 }
 
 #[test]

@@ -11,7 +11,7 @@ api_types! {
         pub table: String,
     }
 
-    /// Writes the index entries and postings of the next batch of records in an imported part, which has none yet.
+    /// Writes the index entries and postings of the next batch of records in an imported part.
     pub struct RebuildIndexesRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]

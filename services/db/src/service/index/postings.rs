@@ -14,6 +14,7 @@
 //!
 //! A batch can change more words than one command may write, so a write only marks its records as pending, and a timer
 //! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
+//! A search that takes several steps can miss a record, or count it twice, if the timer indexes it between them.
 
 use super::{BUILD_PAUSE, ENTRIES, FieldIndex, indexed_names};
 use crate::api::{inner::*, *};
