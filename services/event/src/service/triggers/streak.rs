@@ -33,7 +33,7 @@ pub fn may_continue(
 /// Returns the event that continues the streak from `first` to `last`, while `waiting` events wait for a retry.
 pub fn following(
     rows: &impl Read,
-    group: &String,
+    group: &str,
     log: &Log,
     first: u64,
     last: u64,
