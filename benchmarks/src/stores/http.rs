@@ -153,8 +153,11 @@ fn whole(input: &[u8]) -> Result<Option<usize>> {
     Ok((input.len() >= all).then_some(all))
 }
 
-/// Returns the chunks of a body and the length of their encoding, or `None` if the last one has not arrived yet.
-fn chunks(body: &[u8]) -> Result<Option<(Vec<&[u8]>, usize)>> {
+/// The chunks of a body, and the length of their encoding.
+type Chunks<'a> = (Vec<&'a [u8]>, usize);
+
+/// Returns `None` if the last chunk has not arrived yet.
+fn chunks(body: &[u8]) -> Result<Option<Chunks<'_>>> {
     let (mut chunks, mut at) = (Vec::new(), 0);
     while let Some(digits) = body.get(at..).and_then(|rest| find(rest, b"\r\n")) {
         let length = usize::from_str_radix(str::from_utf8(&body[at..at + digits])?, 16)?;
