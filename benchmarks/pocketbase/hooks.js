@@ -1,3 +1,4 @@
+/* global $apis, NotFoundError, onRecordAfterCreateSuccess, routerAdd */
 routerAdd("POST", "/show", (e) => {
   const request = e.requestInfo();
   const record = e.app.findRecordById("tasks", request.body.id);

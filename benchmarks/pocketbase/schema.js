@@ -1,3 +1,4 @@
+/* global Collection, Record, migrate */
 // The collections have the fields, rules and indexes of the tables that Commons gets.
 migrate((app) => {
   const settings = app.settings();
@@ -9,7 +10,9 @@ migrate((app) => {
   app.save(settings);
 
   const own = "owner = @request.auth.id";
+  /** @param {string} name */
   const text = (name) => ({ name, type: "text" });
+  /** @param {string} name */
   const number = (name) => ({ name, type: "number" });
   app.save(new Collection({
     name: "notes",
