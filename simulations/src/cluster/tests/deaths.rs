@@ -127,13 +127,16 @@ fn a_group_keeps_its_leaving_replicas_when_the_only_one_that_was_to_stay_dies() 
 #[test]
 fn a_group_whose_only_voter_is_retired_and_whose_successor_dies_goes_on_once_a_node_is_added() {
     let mut world = cluster(1, 1);
+    until(&mut world, |world| world.newest_meta().is_some() && world.unrest().is_none());
     let voter = *meta(&world).topology.of(GroupId(1)).next().expect("the group has a replica");
     join(&mut world, 1);
     let dead = world.die(1);
+    until(&mut world, |world| meta(world).absent.contains_key(&dead));
     world.counts.moves += u64::from(world.script(move |meta| {
         meta.topology.retire(voter.replica);
         Ok(())
     }));
+    until(&mut world, |world| meta(world).topology.active(voter.group).all(|placed| placed.node == dead));
     world.remove_dead(dead);
     assert_eq!(world.heal(), Ok(()));
     assert_eq!(world.machines.len(), 3, "the cluster must have asked for another node");
