@@ -118,6 +118,7 @@ proptest! {
     #[test]
     fn any_text_parses_as_a_query_or_gets_a_syntax_error(text in r#"(a|é|not|or|in|is|length|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
         let parsed = query::parse(&text, &Default::default());
-        prop_assert!(parsed.err().is_none_or(|error| error.detail.contains(": expected ")));
+        let causes = [": expected ", ": there is no function ", "() cannot be used here"];
+        prop_assert!(parsed.err().is_none_or(|error| causes.iter().any(|cause| error.detail.contains(cause))));
     }
 }

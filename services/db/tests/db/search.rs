@@ -86,6 +86,54 @@ fn a_search_sees_every_write_and_reads_only_the_postings_of_its_rarest_word() {
 }
 
 #[test]
+fn a_search_counts_each_record_once_whatever_is_edited_or_indexed_between_its_steps() {
+    let edit = |s: &Sandbox, n: usize, end: &str| {
+        upsert(s, json!({"id": n.to_string(), "title": format!("run run{n} {end}")}))
+    };
+    for (text, language) in [("run", ""), ("running", "english"), ("ru*", "")] {
+        for indexed_before_step in 1..4 {
+            let s = holding(0, json!([]));
+            s.ask::<ConfigureSearchRequest>(json!({"fields": ["title"], "language": language})).unwrap();
+            (0..24).for_each(|n| edit(&s, n, "first"));
+            finish_indexing(&s);
+            [0, 23, 24, 25].into_iter().for_each(|n| edit(&s, n, "second"));
+            let (part, index) = (s.call(inner::PinRequest::default()).unwrap().table, described(&s).indexes.remove(0));
+            let step = inner::StepRequest { part, order_by: index.field, want: 30, ..Default::default() };
+            let bindings = inner::Bindings { text: text.into(), ..Default::default() };
+            let (mut request, mut found) = (inner::BoundStepRequest { step, bindings }, vec![]);
+            for number in 1.. {
+                let answer = s.call(request.clone()).unwrap();
+                found.extend(answer.hits.iter().map(|hit| hit.id.parse::<usize>().unwrap()));
+                if answer.resume.0.is_empty() {
+                    break;
+                }
+                (request.step.way, request.step.resume) = (answer.way, answer.resume);
+                if number == indexed_before_step {
+                    finish_indexing(&s);
+                }
+                edit(&s, 22 - number, "third");
+            }
+            found.sort_unstable();
+            assert_eq!(found, Vec::from_iter(0..26), "{text}, indexed before step {indexed_before_step}");
+        }
+    }
+}
+
+#[test]
+fn a_prefix_of_very_many_words_reads_the_records_instead_of_its_postings() {
+    let record = |n: usize| json!({"id": n.to_string(), "title": format!("common ka{n} kb{n} kc{n}")});
+    let s = holding(0, (0..30).map(record).collect());
+    configure(&s, json!(["title"]));
+    finish_indexing(&s);
+    let (part, index) = (s.call(inner::PinRequest::default()).unwrap().table, described(&s).indexes.remove(0).field);
+    for (text, used) in [("comm*", &*index), ("ka*", &index), ("k*", "")] {
+        let step = json!({"step": {"part": part, "order_by": index, "want": 1}, "bindings": {"text": text}});
+        assert_eq!(s.ask::<inner::BoundStepRequest>(step).unwrap().plan.index, used, "{text}");
+        assert_eq!(s.ask::<SearchRequest>(json!({"text": text})).unwrap().total, 30, "{text}");
+    }
+}
+
+#[test]
 fn an_index_is_replaced_emptied_and_removed_without_leaving_rows() {
     let s = holding(0, json!([{"id": "a", "title": "one", "body": "two"}]));
     let (table, rows) = (s.call(inner::PinRequest::default()).unwrap().table, s.row_count());

@@ -16,6 +16,7 @@ pub mod condition;
 pub mod definition;
 pub mod instants;
 mod outdated;
+pub mod portion;
 pub mod postings;
 pub mod rebuild;
 pub mod replacement;

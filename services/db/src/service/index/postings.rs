@@ -14,7 +14,6 @@
 //!
 //! A batch can change more words than one command may write, so a write only marks its records as pending, and a timer
 //! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
-//! A search that takes several steps can miss a record, or count it twice, if the timer indexes it between them.
 
 use super::{BUILD_PAUSE, ENTRIES, FieldIndex, indexed_names};
 use crate::api::{inner::*, *};
@@ -129,17 +128,14 @@ pub fn spans(rows: &impl Read, index: &FieldIndex, term: &Term) -> Result<Vec<Sp
     Ok(std::iter::once(pending_span(rows, index)?).chain(postings.into_iter().map(Span::under)).collect())
 }
 
-/// Returns whether the [`spans`] of a term cover the postings of a stored word.
-fn covers(term: &Term, word: &str) -> bool {
-    match term {
-        Term::Word(stems) => stems.iter().any(|stem| shortened(stem) == word),
-        Term::Prefix(start) => word.starts_with(shortened(start)),
-    }
-}
-
 /// Returns the `created` version of the record that an entry in [`spans`] refers to, and its score if it has one.
 pub fn decode(key: &[u8], value: i64) -> (i64, Option<f64>) {
     (i64::from_be_bytes(*key.last_chunk().expect("the key ends with a place")), score_of(value))
+}
+
+/// Returns the key that an entry in [`spans`] would have for another record.
+pub fn with_created(key: &[u8], created: i64) -> SortKey {
+    SortKey([&key[..key.len() - size_of::<i64>()], &created.to_be_bytes()].concat())
 }
 
 fn score_of(value: i64) -> Option<f64> {
@@ -193,29 +189,6 @@ impl<'a> Scorer<'a> {
         }
         Ok(sum.map_or(Verdict::Unknown, Verdict::Score))
     }
-}
-
-/// Returns the record that an entry in [`spans`] refers to. Returns `None` if the record was deleted, or if it is
-/// returned for another entry, so that no record appears twice.
-pub fn record(
-    view: &impl Read,
-    index: &FieldIndex,
-    term: &Term,
-    entry: &SortKey,
-    created: i64,
-) -> Result<Option<Record>> {
-    let mark = pending(index).then(&place(created));
-    if *entry != mark && view.get_at(&ENTRIES, &mark)?.is_some() {
-        return Ok(None);
-    }
-    if *entry != mark && term.only_form().is_none() {
-        let words = view.get_at(&INDEXED, &created)?.unwrap_or_default();
-        let first = words.iter().find(|word| covers(term, word));
-        if first.is_none_or(|word| posting(index, word, created) != *entry) {
-            return Ok(None);
-        }
-    }
-    view.get_at(&RECORDS, &place(created))
 }
 
 /// Marks a record as pending, unless a write has left its searched fields as they were.

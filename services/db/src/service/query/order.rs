@@ -105,12 +105,17 @@ pub fn position<'a>(
 ) -> Result<SortKey> {
     let mut position = SortKey::default();
     for key in order {
-        let own = match value(source(key))?.as_deref() {
-            None if argument(&key.field, "low").is_some() => SortKey::of(Some(&Value::Null)),
-            Some(Value::Null) if argument(&key.field, "high").is_some() => SortKey::of(None),
-            value => SortKey::of(value),
-        };
-        position.0.extend(own.directed(key.direction()).0);
+        position.0.extend(part(key, &value)?.0);
     }
     Ok(position.then(&SortKey::text(id)))
+}
+
+/// Returns the part of a [`position`] that belongs to one key.
+pub fn part<'a>(key: &Key, value: impl Fn(&str) -> Result<Option<Cow<'a, Value>>>) -> Result<SortKey> {
+    let own = match value(source(key))?.as_deref() {
+        None if argument(&key.field, "low").is_some() => SortKey::of(Some(&Value::Null)),
+        Some(Value::Null) if argument(&key.field, "high").is_some() => SortKey::of(None),
+        value => SortKey::of(value),
+    };
+    Ok(own.directed(key.direction()))
 }

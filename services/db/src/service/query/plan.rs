@@ -10,7 +10,7 @@ use super::related::Related;
 use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
-use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
+use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, portion, postings};
 use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::place;
@@ -28,6 +28,9 @@ use std::ops::ControlFlow;
 pub const PROBE_ROWS: usize = 256;
 /// The limits of the counts for a search. Each is tried only if all plans have reached the one before.
 const SEARCH_PROBE_ROWS: [usize; 3] = [PROBE_ROWS, 2048, 16_384];
+/// A posting leads to a record, which must be read to test the query. An entry of the query's index leads only to a
+/// posting, so it costs this many times less.
+const POSTING_COST: usize = 3;
 
 /// The bit position of the [`Extra`] in a plan's id. It is set in the plan for the records that cannot be found by
 /// their value in an index. The lower bits hold the id of the index's main plan.
@@ -70,8 +73,8 @@ pub struct Plan {
     /// The records that the index cannot find by value, and that a second plan must therefore read. It is set only in
     /// the first step of a query.
     pub extra: Extra,
-    /// The search index and the word, if the plan reads the postings of a search word.
-    pub term: Option<(FieldIndex, Term)>,
+    /// The word of a search, if the plan reads its postings.
+    pub term: Option<Term>,
     /// The indexes that the plan reads, if it can find several entries for one record. They are used to skip
     /// duplicates.
     pub repeats: Vec<FieldIndex>,
@@ -184,13 +187,13 @@ pub fn smallest(rows: &impl Read, plans: &[Plan], mut most: usize) -> Result<Opt
     for (at, plan) in plans.iter().enumerate().filter(|(_, plan)| plan.is_narrow()) {
         // The count may end far below `most`, so it is no reason to leave this thread before it has begun.
         rows.expect_rows(1)?;
-        let mut count = 0;
+        let (mut count, cost) = (0, if plan.term.is_some() { POSTING_COST } else { 1 });
         for span in &plan.spans {
-            if count == most {
+            if count >= most {
                 break;
             }
             let _ = span.scan(rows, &ENTRIES, Direction::Ascending).each(&mut |_| {
-                count += 1;
+                count += cost;
                 Ok(if count < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
             })?;
         }
@@ -237,7 +240,12 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
     for index in ready {
         if field::is_search(&index.field) {
             if let Some((_, wanted)) = goal.search.filter(|(name, _)| *name == index.field) {
-                plans.extend(by_words(rows, index, wanted)?);
+                for plan in by_words(rows, index, wanted)? {
+                    let is_prefix = matches!(plan.term, Some(Term::Prefix(_)));
+                    if !is_first_step || !is_prefix || portion::is_affordable(rows, &plan.spans)? {
+                        plans.push(plan);
+                    }
+                }
             }
             continue;
         }
@@ -405,7 +413,7 @@ fn by_words(rows: &impl Read, index: &FieldIndex, wanted: &Wanted) -> Result<Vec
     let plan = |(term, rank): (&Term, i64)| {
         let (id, spans) = (index.number + 2 + (rank << KIND_SHIFT), postings::spans(rows, index, term)?);
         Ok(Plan {
-            term: Some((index.clone(), term.clone())),
+            term: Some(term.clone()),
             limited: BTreeSet::from([format!("word {rank}")]),
             ..Plan::new(id, Some(index.field.clone()), spans, Sequence::Unordered, Reach::Points)
         })

@@ -183,6 +183,9 @@ fn continues_name(c: char) -> bool {
 
 /// Splits a canonical path into its first name and, if there are more names, the rest of the path.
 pub fn split_first(path: &str) -> (Cow<'_, str>, Option<&str>) {
+    if !path.bytes().any(|byte| matches!(byte, b'.' | b'`')) {
+        return (path.into(), None);
+    }
     let mut is_quoted = false;
     let dot = path.find(|c: char| {
         is_quoted ^= c == '`';

@@ -64,7 +64,7 @@ impl Selected {
     fn set(&mut self, text: &str) -> Option<()> {
         match outline::plain_string(text) {
             Some(content) => set_text(&mut self.value, content),
-            None => self.value = exact::parse(text).ok()?,
+            None => self.value = text.parse::<u32>().map(Value::from).or_else(|_| exact::parse(text)).ok()?,
         }
         self.is_present = true;
         Some(())

@@ -2,7 +2,7 @@
 
 use super::document::{Document, Object};
 use super::field;
-use super::outline::{self, Field};
+use super::outline;
 use super::selection::Selection;
 use super::upgrades::{self, Upgrade};
 use crate::api::inner::Patch;
@@ -127,18 +127,24 @@ impl Record {
         Ok(Document { id: self.id.as_str().into(), data: object(&(kept + "}"))? })
     }
 
-    /// Says how the text with these top-level `fields` holds the record's id.
-    pub fn own_id(&self, fields: &[Field]) -> OwnId {
-        match outline::get(fields, "id") {
-            Some(own) if outline::plain_string(own) == Some(&self.id) => OwnId::Present,
-            None if !fields.is_empty() && outline::is_plain(&self.id) => OwnId::Absent,
+    /// Says how the text holds the record's id.
+    fn own_id(&self) -> OwnId {
+        let absent =
+            if self.json.starts_with("{\"") && outline::is_plain(&self.id) { OwnId::Absent } else { OwnId::Unusual };
+        // Searching the text costs less than splitting it into fields.
+        if !self.json.contains("\"id\"") {
+            return absent;
+        }
+        match outline::fields(&self.json).map(|fields| outline::get(&fields, "id")) {
+            Some(Some(own)) if outline::plain_string(own) == Some(&self.id) => OwnId::Present,
+            Some(None) => absent,
             _ => OwnId::Unusual,
         }
     }
 
     /// Takes the record's text, in the form of [`Document::shown`].
-    pub fn take_shown(&mut self, own_id: OwnId, fields: &[String]) -> Result<String> {
-        Ok(match (fields, own_id, self.json.ends_with('}')) {
+    pub fn take_shown(&mut self, fields: &[String]) -> Result<String> {
+        Ok(match (fields, self.own_id(), self.json.ends_with('}')) {
             ([], OwnId::Present, _) => std::mem::take(&mut self.json),
             ([], OwnId::Absent, true) => {
                 self.json.pop();
@@ -176,7 +182,7 @@ impl FieldReader {
 
 /// What it takes to give a record's text its id.
 #[derive(Clone, Copy)]
-pub enum OwnId {
+enum OwnId {
     Present,
     /// The id can be appended as it is.
     Absent,

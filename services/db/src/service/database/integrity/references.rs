@@ -139,7 +139,7 @@ impl Position {
                 query::matches(&query, &document) && !found.is_repeat(&section, &plan, &document, &record.id)?;
             limit -= usize::from(refers);
             let is_full = limit == 0 || budget.spend(1, record.json.len()).is_err();
-            page.push(Candidate { key: Bytes(found.key.0), record, refers });
+            page.push(Candidate { key: Bytes(found.key.into()), record, refers });
             Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
         if page.is_empty() {

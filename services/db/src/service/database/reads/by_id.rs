@@ -7,9 +7,7 @@ use crate::service::database::rules::permissions::Visibility;
 use crate::service::query::relations::{Relations, STEP_BUDGET};
 use crate::service::query::unparsed;
 use crate::service::record::document::Object;
-use crate::service::record::outline;
 use crate::service::record::selection::Selection;
-use crate::service::record::stored::OwnId;
 use crate::service::table::part;
 use crate::service::unparsed::bodies::{ObjectText, OneRecord, Page};
 use sdk::{Read, Result, View};
@@ -27,8 +25,7 @@ pub fn read(view: &View, table: &str, id: &str, reader: Option<&Reader>) -> Resu
     if !is_visible {
         return Ok(Page::default());
     }
-    let own_id = outline::fields(&record.json).map_or(OwnId::Unusual, |fields| record.own_id(&fields));
-    let mut json = record.take_shown(own_id, &[])?;
+    let mut json = record.take_shown(&[])?;
     schema.declared(&table).show(&record.id, &mut json, &[])?;
     Ok(Page::default().records(vec![wire::exact::print(json)]).versions(vec![record.version]))
 }

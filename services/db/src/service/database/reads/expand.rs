@@ -13,7 +13,7 @@ use crate::service::query::budget::Budget;
 use crate::service::query::related::{Derived, Link};
 use crate::service::query::relations::Relations;
 use crate::service::query::{NEVER, merge, unparsed};
-use crate::service::record::stored::{self, OwnId, Record};
+use crate::service::record::stored::{self, Record};
 use crate::service::record::{field, outline};
 use crate::service::table::part;
 use sdk::prelude::*;
@@ -150,8 +150,7 @@ fn visible_parent(relations: &Relations, link: &Link, record: &Record) -> Result
 fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, mut record: Record) -> Result<String> {
     let related = (!nested.is_empty()).then(|| related(relations, nested, &record)).transpose()?;
     let json = if declared.renamed.is_empty() {
-        let own_id = outline::fields(&record.json).map_or(OwnId::Unusual, |fields| record.own_id(&fields));
-        record.take_shown(own_id, &[])?
+        record.take_shown(&[])?
     } else {
         let document = record.document()?;
         let copies = declared.renamed.values().filter_map(|name| document.data.get(name));

@@ -8,10 +8,11 @@ use crate::service::query::plan::{self, Plan};
 use crate::service::query::walk::{self, Found};
 use crate::service::query::{self, ALWAYS, order, unparsed};
 use crate::service::record::document::Object;
+use crate::service::record::field;
+use crate::service::record::keys::Key;
 use crate::service::record::selection::Selection;
-use crate::service::record::stored::{Borrowed, OwnId, Record, place, row_at};
+use crate::service::record::stored::{Borrowed, Record, place, row_at};
 use crate::service::record::text::Text;
-use crate::service::record::{field, outline};
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::{Direction, SortKey};
@@ -70,7 +71,7 @@ impl<'a> Step<'a> {
             if (self.out.plan.examined as usize) < limit && self.bytes < STEP_BYTES {
                 return Ok(ControlFlow::Continue(()));
             }
-            self.out.resume = Bytes(found.key.0);
+            self.out.resume = Bytes(found.key.into());
             Ok(ControlFlow::Break(()))
         })?;
         // `compared` counts the entries that a merge read ahead. The next step would read them again, so only the last
@@ -120,7 +121,7 @@ impl<'a> Step<'a> {
         if may_be_outside && !self.has_room_for(&place(found.created).directed(*direction)) {
             return Ok(());
         }
-        let known = self.plan.term.as_ref().map(|(_, term)| term).zip(found.score);
+        let known = self.plan.term.as_ref().zip(found.score);
         let score = match scorer.as_ref().map(|scorer| scorer.judge(rows, found.created, known)).transpose()? {
             Some(Verdict::NoMatch) => return Ok(()),
             Some(Verdict::Score(score)) if self.plan.is_exact || **query == ALWAYS => {
@@ -171,8 +172,15 @@ impl<'a> Step<'a> {
         Ok(Some(match found.position(self.plan) {
             Some(position) => position,
             None if order.is_empty() => place(record.created),
+            None if self.is_past_page(&order[0], values)? => return Ok(None),
             None => order::position(order, &record.id, |field| self.task.value(values, field))?,
         }))
+    }
+
+    /// Whether the first key of the order alone shows that a record sorts after a full page, as most records do.
+    fn is_past_page(&self, key: &Key, values: Object) -> Result<bool> {
+        let Some((last, _)) = self.first.last_key_value().filter(|_| self.is_full()) else { return Ok(false) };
+        Ok(order::part(key, |field| self.task.value(values, field))?.directed(self.task.direction) > *last)
     }
 
     /// Counts a match of a search, and returns its position.
@@ -205,11 +213,7 @@ impl<'a> Step<'a> {
             Match::Read(record) => record,
             Match::Unread(created) => row_at(rows, created)?.upgraded(self.plan.upgrades(rows)?)?,
         };
-        let mut json = String::new();
-        if !req.keys_only {
-            let own_id = outline::fields(&record.json).map_or(OwnId::Unusual, |fields| record.own_id(&fields));
-            json = record.take_shown(own_id, &req.fields)?;
-        }
+        let json = if req.keys_only { String::new() } else { record.take_shown(&req.fields)? };
         self.out.hits.push(Hit { key: Bytes(key.0), id: record.id, version: record.version, json });
         Ok(())
     }

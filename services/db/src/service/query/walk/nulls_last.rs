@@ -19,6 +19,12 @@ struct Run {
     start: SortKey,
 }
 
+/// A run that is being read. It moves through the heads once for each entry, so it is kept in a box.
+struct OpenRun {
+    run: Run,
+    cursor: Cursor,
+}
+
 struct Merge {
     direction: Direction,
     /// The runs that are not being read, each under a position before all its entries.
@@ -29,9 +35,9 @@ struct Merge {
 
 struct Head {
     created: i64,
-    first: (Run, Cursor),
+    first: Box<OpenRun>,
     /// The other runs that have reached the same record, which is rare.
-    others: Vec<(Run, Cursor)>,
+    others: Vec<OpenRun>,
 }
 
 /// Works like [`super::walk`] for spans with their prefixes. `expected` is the likely number of rows in each.
@@ -56,14 +62,15 @@ pub fn walk<'a>(
             let expected = if first.key().0.is_empty() { expected } else { 1 };
             for run in first.remove() {
                 let cursor = Cursor::new(run.span.clone(), direction, run.prefix.0.len(), expected);
-                merge.advance(rows, run, cursor)?;
+                merge.advance(rows, Box::new(OpenRun { run, cursor }))?;
             }
         }
         let Some((position, Head { created, first, others })) = merge.heads.pop_first() else { return Ok(0) };
-        if visit(Found::entry(position.directed(direction), created))?.is_break() {
+        if visit(Found::entry(position.directed(direction).0.into(), created))?.is_break() {
             return Ok(merge.heads.len());
         }
-        [first].into_iter().chain(others).try_for_each(|(run, cursor)| merge.advance(rows, run, cursor))?;
+        merge.advance(rows, first)?;
+        others.into_iter().try_for_each(|open| merge.advance(rows, Box::new(open)))?;
     }
 }
 
@@ -87,18 +94,19 @@ impl Merge {
     }
 
     /// Reads the next entry of a run. If that is early, the run is split in two instead.
-    fn advance(&mut self, rows: &impl Read, mut run: Run, mut cursor: Cursor) -> Result<()> {
-        let Some(Found { key, created, .. }) = cursor.next(rows)? else { return Ok(()) };
+    fn advance(&mut self, rows: &impl Read, mut open: Box<OpenRun>) -> Result<()> {
+        let Some((key, created)) = open.cursor.next(rows)? else { return Ok(()) };
         let rest = key.directed(self.direction);
         let is_early = |at: &usize| rest.0[*at] == SortKey::nothing_around(rest.0[*at]).0;
         let Some(at) = value_offsets(&rest.0).find(is_early) else {
-            let position = if run.start.0.is_empty() { rest } else { run.start.then(&rest) };
+            let position = if open.run.start.0.is_empty() { rest } else { open.run.start.then(&rest) };
             match self.heads.entry(position) {
-                Entry::Occupied(head) => head.into_mut().others.push((run, cursor)),
-                Entry::Vacant(place) => _ = place.insert(Head { created, first: (run, cursor), others: vec![] }),
+                Entry::Occupied(head) => head.into_mut().others.push(*open),
+                Entry::Vacant(place) => _ = place.insert(Head { created, first: open, others: vec![] }),
             }
             return Ok(());
         };
+        let mut run = open.run;
         let skipped = self.early_entries(&run, &rest.0, at);
         match self.direction {
             Direction::Ascending => run.span.from = skipped.span.to.clone(),
