@@ -28,6 +28,8 @@ const FUNCTION_DEADLINE_MAX: Duration = Duration::from_secs(16 * 60);
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// This service stores no replies, so a call that may have run would be paid for again if it were retried.
 const PAID_SERVICE: &str = "ai";
+/// The system endpoints that the client reads without a request id. Any other may write.
+const SYSTEM_READS: [&str; 3] = ["Services", "Status", "Topology"];
 const NO_WORKER: Reason = Reason::unavailable("no_worker");
 /// A node looks for a worker for two seconds. A retry with less time would turn `no_worker` into an unknown outcome.
 const WORKER_SEARCH: Duration = Duration::from_secs(3);
@@ -174,7 +176,7 @@ impl Client {
         request: &Value,
     ) -> Result<Reply<Value>, Error> {
         let envelope = self.by_name(service, endpoint, request);
-        let is_read = service == "_";
+        let is_read = service == "_" && SYSTEM_READS.contains(&endpoint);
         let reply = self.run(&envelope, is_read).await?;
         let stale = reply.stale;
         let reply = decode_json(reply)?;

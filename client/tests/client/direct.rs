@@ -41,11 +41,13 @@ struct MockState {
     topology: Value,
     /// The nodes that reject calls, each with the reason that it gives.
     refuse: Vec<(u64, wire::Reason)>,
+    /// Whether calls get no answer.
+    is_silent: bool,
 }
 
 impl MockCluster {
     fn new() -> MockCluster {
-        MockCluster(Arc::new(Mutex::new(MockState { topology: Value::Null, refuse: vec![] })))
+        MockCluster(Arc::new(Mutex::new(MockState { topology: Value::Null, refuse: vec![], is_silent: false })))
     }
 
     /// Sets the leaders of groups 1 and 2.
@@ -84,6 +86,7 @@ impl MockCluster {
                         let welcome = Welcome { cluster: ClusterId([5; 16]), node: NodeId(id), version };
                         (Kind::Welcome, codec::encode(&welcome).unwrap())
                     }
+                    Kind::Call if self.0.lock().unwrap().is_silent => continue,
                     Kind::Call => match self.answer(id, &codec::decode(&frame.payload).unwrap()) {
                         Ok(body) => (Kind::Reply, codec::encode(&Reply { body, stale: false }).unwrap()),
                         Err(error) => (Kind::Error, codec::encode(&error).unwrap()),
@@ -200,4 +203,16 @@ async fn no_quorum_from_every_node_ends_the_retries() {
     let client = Client::connect(one).await.unwrap().with_deadline(Duration::from_secs(60));
     let error = client.call(LeadsRequest::default()).await.unwrap_err();
     assert!(error.is(&reasons::NO_QUORUM), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_system_call_without_an_answer_may_have_run_unless_it_only_reads() {
+    let cluster = MockCluster::new();
+    let (one, _) = cluster.node(1).await;
+    let client = Client::connect(one).await.unwrap().with_deadline(Duration::from_millis(500));
+    cluster.0.lock().unwrap().is_silent = true;
+    for (endpoint, outcome) in [("Erase", wire::Outcome::Unknown), ("Status", wire::Outcome::NotRun)] {
+        let error = client.call_json("_", endpoint, &json!({})).await.unwrap_err();
+        assert_eq!(error.outcome(), outcome, "{endpoint}: {error:?}");
+    }
 }
