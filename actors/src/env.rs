@@ -12,6 +12,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// itself therefore still lets other calls run in between.
 pub const LOCAL_MESSAGES_MAX: usize = 8;
 
+/// How long one entity's commands may run in a round of a shard while another entity waits.
+pub const SHARE_TIME: Duration = Duration::from_millis(1);
+
 /// A node's wall clock, randomness and cores.
 pub trait Env: Send + Sync + 'static {
     /// Nanoseconds since 1970 by this machine's wall clock.
@@ -41,8 +44,21 @@ pub trait Env: Send + Sync + 'static {
         LOCAL_MESSAGES_MAX
     }
 
+    /// An entity's time in a round of a shard. A command takes no time in a simulation, so some lower this to zero.
+    fn share_time(&self) -> Duration {
+        SHARE_TIME
+    }
+
+    /// About how many bytes a regrouping copies in one step. Simulations lower this, so that it takes many.
+    fn copy_step_bytes(&self) -> usize {
+        2 << 20
+    }
+
     /// Is called after each commit of a migration, so that tests can end the process there.
     fn after_migration_commit(&self) {}
+
+    /// Is called after each step of a regrouping, for the same purpose.
+    fn after_regrouping_step(&self, _step: &str) {}
 
     /// Returns the deliberate faults that are enabled. Only simulations enable any, to prove that they detect them.
     fn mutants(&self) -> Mutants {
@@ -90,6 +106,15 @@ impl Env for SystemEnv {
         static COMMITS: AtomicU64 = AtomicU64::new(0);
         let limit = std::env::var("COMMONS_TEST_MIGRATION_KILL").ok().and_then(|limit| limit.parse().ok());
         if limit == Some(COMMITS.fetch_add(1, Ordering::Relaxed) + 1) {
+            std::process::abort();
+        }
+    }
+
+    /// With `COMMONS_TEST_REGROUPING_KILL=FILE`, the process ends abruptly after the step that the file names. It deletes
+    /// the file first, so that the next leader goes on.
+    fn after_regrouping_step(&self, step: &str) {
+        let Some(file) = std::env::var_os("COMMONS_TEST_REGROUPING_KILL") else { return };
+        if std::fs::read(&file).is_ok_and(|named| named == step.as_bytes()) && std::fs::remove_file(file).is_ok() {
             std::process::abort();
         }
     }

@@ -56,6 +56,28 @@ pub enum Mutant {
     RangeDeletesLast,
     /// A clock that is ahead of the wall clock follows only the groups on its own node (P13).
     IgnorePeerTimes,
+    /// A read does not check the phase of its group (P45).
+    TrustRouter,
+    /// A command does not check the phase of its group, so one without effects answers from deleted rows (P45).
+    RunOnRetiredRows,
+    /// A source is sealed while its rows can still change (P45).
+    SkipFreeze,
+    /// A frozen source serves again although its round has not ended (P45).
+    ThawWithoutDecision,
+    /// A range that is deleted behind the scan stays in the targets (P45).
+    DropRangeDelete,
+    /// The changes since the last step of a copy are left out (P45).
+    SealWithoutChanges,
+    /// The switch does not wait for messages and sagas (P45).
+    SwitchWithMessages,
+    /// The switch does not wait until every replica has the whole copy (P45).
+    SwitchOnQuorum,
+    /// Idempotency records and tombstones are not copied (P45).
+    ForgetRecords,
+    /// The targets do not inherit the clocks and the history number of their source (P45).
+    ClockZero,
+    /// After a rebuild, the groups are not asked for a decision that meta has lost (P45).
+    RebuildForgetsSwitch,
 }
 
 cluster::mutant_set!(Mutant);

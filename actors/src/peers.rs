@@ -53,6 +53,11 @@ pub trait Peers: Send + Sync + 'static {
     fn disk_full(&self, _: GroupId) -> Option<Error> {
         None
     }
+
+    /// How much can be written before this node's disk is low, if that is known.
+    fn spare_disk_bytes(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// Why no response came from the other router.

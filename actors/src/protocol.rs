@@ -62,6 +62,8 @@ pub(crate) enum PeerRequest {
     ClockVote,
     /// Runs one task of a migration. The flag says whether the task writes.
     Migration(bool, GroupsRequest),
+    /// Runs one task of a regrouping. The flag says whether the task needs the leader.
+    Regroup(bool, GroupsRequest),
 }
 
 /// A publish-subscribe topic. Topics are separate for each account and bus.
@@ -165,6 +167,8 @@ pub(crate) enum GroupResult {
     AccountData(AccountStep),
     Audit(AuditStep),
     Migration(MigrationPage),
+    /// The encoded result of a regrouping's task.
+    Regroup(Bytes),
 }
 
 impl GroupResult {

@@ -119,3 +119,8 @@ pub(crate) fn of_installations(mut prefix: Vec<u8>) -> Vec<u8> {
 pub(crate) fn read_row(tx: &sdk::Tx, key: &[u8]) -> Result<Option<Bytes>, Error> {
     Ok(sdk::Read::raw_scan(tx, key, &[key, &[0]].concat(), Order::Ascending, 1)?.pop().map(|(_, value)| value))
 }
+
+/// The error for a call that reached a group which no longer serves, or does not serve yet.
+pub fn regrouping() -> Error {
+    reasons::NO_LEADER.refuse("the cluster is switching to more groups just now").retry_after_ms(200)
+}

@@ -56,7 +56,7 @@ impl Contact<'_> {
             // A node without a lease is not cut off if it can get one, as is the case just after a start.
             return (!(self.has_lease)() && !can_renew()).then_some(CutOff::Node);
         }
-        let reaches_any = self.meta.topology.owners().any(|other| self.reaches(other));
+        let reaches_any = self.meta.layout().groups().any(|other| self.reaches(other));
         Some(if reaches_any && can_renew() { CutOff::Group } else { CutOff::Node })
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::entry::Entry;
 use bytes::Bytes;
+use futures::channel::oneshot;
 use std::ops::RangeInclusive;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
@@ -67,4 +68,12 @@ pub trait Group: Send + Sync + 'static {
 
     /// Asks this node's replica to retain the entries after an index for two minutes, as far as its memory allows.
     fn hold_log(&self, _after: Index) {}
+}
+
+/// Proposes an entry, and waits for its outcome.
+pub async fn commit(group: &dyn Group, term: Term, entry: Entry) -> Settled {
+    let (done, settled) = oneshot::channel();
+    group.propose(term, entry, Box::new(move |how| _ = done.send(how)));
+    // The outcome is lost only if the node is shutting down.
+    settled.await.unwrap_or(Settled::Unknown)
 }

@@ -10,6 +10,7 @@
 //! | [`runtime`] | Drives consensus with threads, the log and the state engine. |
 //! | [`group`], [`entry`] | The interface that services use to write to a group, and the format of what they write. |
 //! | [`meta`], [`topology`], [`placement`] | The cluster's metadata, and the decisions about where replicas and leaders go. |
+//! | [`layout`], [`meta::layouts`] | Which groups own the entities, and how a growing cluster moves on to more groups. |
 //! | [`meta::eviction`] | The removal of lost nodes, and the rebuilding of groups that lost their quorum. |
 //! | [`exclusions`] | The reasons why a node should lead no group at present. |
 //! | [`contact`] | Which groups a node can use while it does not hear every other node. |
@@ -25,6 +26,7 @@ pub mod exclusions;
 pub mod gossip;
 pub mod group;
 pub mod invariants;
+pub mod layout;
 pub mod member;
 pub mod meta;
 pub mod placement;

@@ -1,20 +1,19 @@
-//! The topology says which group owns each hash slot and which nodes hold each group's replicas. It is versioned, and
-//! the authoritative copy is in meta.
+//! The topology says which groups exist and which nodes hold their replicas. It is versioned, and the authoritative copy
+//! is in meta.
 
 use serde::{Deserialize, Serialize};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// The default number of groups in a new cluster, not counting meta.
-pub const GROUPS_DEFAULT: u16 = 16;
 /// The most groups that a cluster can be created with.
 pub const GROUPS_MAX: u16 = 1024;
 
-/// Maps hash slots to groups, and groups to replicas.
+/// Maps groups to replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Topology {
     /// Every change increments the version.
     pub version: u64,
-    /// The number of groups that own slots. Their ids start at 1, and the number is fixed when the cluster is created.
+    /// The number of data groups in all layouts. Their ids start at 1, and the number is fixed when the cluster is
+    /// created.
     pub groups: u16,
     /// The placements of all replicas, including those of the meta group, sorted by group and replica.
     pub placed: Vec<Placement>,
@@ -68,7 +67,7 @@ impl Topology {
         }
     }
 
-    /// Meta and all groups that own slots.
+    /// Meta and all data groups.
     pub fn all(&self) -> impl Iterator<Item = GroupId> + use<> {
         (0..=u64::from(self.groups)).map(GroupId)
     }
@@ -105,13 +104,8 @@ impl Topology {
         self.of(group).filter(|placed| placed.stage == ReplicaStage::Active)
     }
 
-    /// The group that owns an entity.
-    pub fn group_of(&self, account: &str, service: &str, key: &str) -> GroupId {
-        wire::slot::owner(self.groups, account, service, key)
-    }
-
-    /// All groups that own slots.
-    pub fn owners(&self) -> impl Iterator<Item = GroupId> + use<> {
+    /// All groups but meta, whether or not they serve.
+    pub fn data_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
         (1..=u64::from(self.groups)).map(GroupId)
     }
 }
@@ -119,15 +113,6 @@ impl Topology {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn every_group_owns_an_even_share_of_the_slots_and_meta_owns_none() {
-        let topology = Topology::founded(NodeId(1), GROUPS_DEFAULT);
-        let mut owned = vec![0; 17];
-        (0..16_000).for_each(|n| owned[topology.group_of("local", "cache", &n.to_string()).0 as usize] += 1);
-        assert_eq!(owned[0], 0);
-        assert!(owned[1..].iter().all(|n| (850..1150).contains(n)), "{owned:?}");
-    }
 
     #[test]
     fn the_next_replica_id_is_greater_than_every_assigned_one() {

@@ -30,7 +30,7 @@ enum Mode {
     Scale,
 }
 
-const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services|apps|actors|workflows|storm] \
+const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services|apps|actors|workflows|regroup|storm] \
                      (--seeds N [--from S] | --hours N | --seed S [--trace]) [--threads N] \
                      | --slice [--from S] [--threads N] | --scale";
 

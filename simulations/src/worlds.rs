@@ -54,6 +54,7 @@ pub static WORLDS: &[World] = &[
     World { name: "apps", run: run_apps, explain: explain_cluster, slice: 40 },
     World { name: "actors", run: run_actors, explain: explain_cluster, slice: 10 },
     World { name: "workflows", run: run_workflows, explain: explain_cluster, slice: 10 },
+    World { name: "regroup", run: run_regroup, explain: explain_regroup, slice: 20 },
     World { name: "storm", run: run_storm, explain: explain_storm, slice: 0 },
 ];
 
@@ -118,6 +119,16 @@ fn run_workflows(seed: u64, trace: bool) -> Result<RunSummary, String> {
     let (services, work) = workloads::workflows();
     let report = cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &services, &work)?;
     RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn run_regroup(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let (services, work) = workloads::of_any_world(seed);
+    let report = cluster::run_with(cluster::Plan::regrouping(seed), new_trace(trace), &services, &work)?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn explain_regroup(seed: u64) -> String {
+    format!("{:?}", cluster::Plan::regrouping(seed))
 }
 
 fn run_storm(seed: u64, trace: bool) -> Result<RunSummary, String> {

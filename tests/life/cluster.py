@@ -45,10 +45,11 @@ def addresses() -> Iterator[str]:
 
 
 class Cluster:
-    def __init__(self, binary: Path, folder: Path, clock: Clock, size: int, free: Iterator[str]) -> None:
+    def __init__(self, binary: Path, folder: Path, clock: Clock, size: int, groups: str, free: Iterator[str]) -> None:
         self.binary = binary
         self.folder = folder
         self.clock = clock
+        self.groups = groups
         self.http = [next(free) for _ in range(size)]
         self.listen = [next(free) for _ in range(size)]
         self.nodes: dict[int, subprocess.Popen[bytes]] = {}
@@ -80,7 +81,7 @@ class Cluster:
         data.mkdir(parents=True, exist_ok=True)
         (data / "token").write_text(OPERATOR)
         args = ["start", "--data", data, "--http", self.http[number], "--listen", self.listen[number]]
-        args += ["--groups", str(len(self.http)), "--outbound", "private", "--ballast", "0", "--scrub-interval", "0"]
+        args += ["--groups", self.groups, "--outbound", "private", "--ballast", "0", "--scrub-interval", "0"]
         if number > 0:
             args += ["--join", self.listen[0], "--secret-file", self.secret]
         log = self.folder / f"node-{number}.log"

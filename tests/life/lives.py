@@ -101,6 +101,18 @@ def vectors() -> list[str]:
     ]
 
 
+def regroupings() -> list[str]:
+    """All kinds of work wait through a regrouping, and operations use what was stored before it."""
+    return [
+        "order:10h order subscribe regroup wait:2d order regroup night",
+        *[f"order backup regroup order {operation}" for operation in OPERATIONS if operation != "rollback"],
+        "order rename:first-push regroup rollback:required",
+        "order outage regroup",
+        "model:down rename regroup model:up",
+        f"{THREE_NODES} order regroup crash:1 order",
+    ]
+
+
 def year() -> list[str]:
     """Releases are killed again and again under steady writes to a large table, and then arrive all in one push."""
     kills = "@2,6,12,20,30,42"
@@ -157,6 +169,7 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "code": lambda _: code(),
     "waits": lambda _: waits(),
     "vectors": lambda _: vectors(),
+    "regroupings": lambda _: regroupings(),
     "year": lambda _: year(),
     "exceptions": lambda _: sorted({row.life for row in exceptions.ROWS}),
     "random": lambda seed: [random_life(seed + number) for number in range(16)],

@@ -58,8 +58,10 @@ class Runner:
         folder = Path(tempfile.mkdtemp(prefix=f"commons-tests-{os.getpid()}-"))
         try:
             with ExitStack() as cleanup:
-                shop = Shop(self.binary, self.library, folder, 3 if THREE_NODES in life else 1, cleanup)
-                open_shop(shop, Release(), self.library.with_name(f"opened-{os.getpid()}"))
+                nodes = 3 if THREE_NODES in life else 1
+                groups = "auto" if "regroup" in life else str(nodes)
+                shop = Shop(self.binary, self.library, folder, nodes, groups, cleanup)
+                open_shop(shop, Release(), self.library.with_name(f"opened-{os.getpid()}-{groups}"))
                 for step in parse(life):
                     outcome.writes += steps.take(shop, step)
                 steps.close_shop(shop)

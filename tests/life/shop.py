@@ -60,10 +60,11 @@ class Account:
 class Shop:
     account: Account
 
-    def __init__(self, binary: Path, library: Path, folder: Path, nodes: int, cleanup: ExitStack) -> None:
+    def __init__(self, binary: Path, library: Path, folder: Path, nodes: int, groups: str, cleanup: ExitStack) -> None:
         self.binary = binary
         self.folder = folder
         self.nodes = nodes
+        self.groups = groups
         self.cleanup = cleanup
         self.clock = Clock(library, folder / "jumps")
         self.oracle = Oracle()
@@ -94,7 +95,7 @@ class Shop:
 
     def start_cluster(self) -> Cluster:
         folder = self.folder / f"cluster-{len(self.clusters)}"
-        cluster = Cluster(self.binary, folder, self.clock, self.nodes, self.addresses)
+        cluster = Cluster(self.binary, folder, self.clock, self.nodes, self.groups, self.addresses)
         self.clusters.append(cluster)
         self.cleanup.callback(cluster.stop)
         cluster.start()

@@ -15,7 +15,7 @@ import obstacles
 import pushes
 import subscriptions
 import vectors
-from clock import DAY, seconds
+from clock import DAY, seconds, wait_while
 from command import Interference
 from oracle import Order, require
 from release import RETRIES
@@ -42,6 +42,17 @@ def crash(shop: Shop, node: str) -> None:
     shop.cluster.kill(int(node or 0) % shop.nodes)
     if shop.nodes == 1:
         shop.cluster.start()
+
+
+def regroup(shop: Shop, _: str) -> None:
+    """Spreads the data over more groups, while sales arrive."""
+    shop.run("groups", "spread")
+
+    def sell_while_regrouping() -> object:
+        days.place(shop, is_sale=True)
+        return shop.cluster.send("/status", None).body["regrouping"]
+
+    wait_while("the regrouping", sell_while_regrouping, pause=0.5)
 
 
 def add_records(shop: Shop, count: str) -> None:
@@ -91,6 +102,7 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "upgrade-runs": pushes.upgrade_runs,
     "quota": accounts.fill_quota,
     "crash": crash,
+    "regroup": regroup,
     "refused-debit": obstacles.refuse_debit,
     "served-step": obstacles.retry_served_step,
     "archive": obstacles.archive_across_rename,

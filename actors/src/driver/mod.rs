@@ -7,21 +7,21 @@ use crate::clock::Clock;
 use crate::clock::grace::RowsWithGrace;
 use crate::holds::Holds;
 use crate::messaging::{Ack, IncomingBatch, OutboxRelay, ShardAddress, TimerBlockers};
-use crate::rows::{CachedRows, engine_error};
+use crate::rows::{CachedRows, engine_error, regrouping};
 use crate::shard::{AHEAD_NS, next_timer};
 #[cfg(test)]
 mod tests;
 
-use crate::mutants::Mutants;
+use crate::mutants::{Mutant, Mutants};
 pub use crate::rows::{Committed, group_time};
 use crate::shard::{Command, Now, QuarantineEntry, Shard, Step, has_pending_messages, has_sessions};
 use cluster::group::{Group, Settled};
-use cluster::runtime::ReplicaCell;
+use cluster::layout::Layout;
+use cluster::runtime::{Phase, ReplicaCell};
 use rand::Rng;
 use rand::rngs::StdRng;
 use sdk::runtime::expiry;
 use sdk::{Service, Time};
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 use storage::replica::ReplicaStore;
@@ -36,6 +36,9 @@ const PIPELINE: u64 = 2;
 /// rejects callers before their commands have run.
 const PIPELINE_MAX: u64 = 32;
 
+/// The commands of one round.
+pub type Commands<'a> = Box<dyn Iterator<Item = Command> + 'a>;
+
 /// The queue in which work waits for a shard. It enforces the limits, so nothing is taken out before it can run.
 pub trait Inbox: Send + Sync + 'static {
     fn is_empty(&self) -> bool;
@@ -43,8 +46,9 @@ pub trait Inbox: Send + Sync + 'static {
     fn is_batch(&self) -> bool {
         true
     }
-    /// Takes the commands of the next round, in each entity's order. If any are left, the inbox wakes its owner again.
-    fn drain(&self) -> VecDeque<Command>;
+    /// Takes the commands of the next round, in each entity's order. The caller runs each before it takes the next, so
+    /// that the inbox can end the round by time. If any commands are left, the inbox wakes its owner again.
+    fn drain(&self) -> Commands<'_>;
     /// Takes all waiting message batches.
     fn take_batches(&self) -> Vec<IncomingBatch>;
 }
@@ -84,8 +88,10 @@ pub struct ShardConfig {
     pub inbox: Arc<dyn Inbox>,
     /// Sends the shard's messages and launches its handlers.
     pub relay: Arc<dyn OutboxRelay>,
-    /// The number of groups that own entities.
-    pub groups: u16,
+    /// The layout to which the group belongs.
+    pub layout: Layout,
+    /// Whether the cluster has several layouts. Otherwise the group always serves, and its phase is not read.
+    pub can_regroup: bool,
     /// The cluster's key, from which the key for sensitive replies is derived.
     pub key: [u8; 32],
     /// The URL at which browsers reach the cluster.
@@ -106,7 +112,7 @@ impl ShardDriver {
     /// Creates a driver. `random` must never repeat an earlier driver's sequence, because epochs are drawn from it.
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =
-            Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
+            Shard::new(config.service.clone(), config.group.id(), config.layout, config.key, config.public_url.clone());
         ShardDriver { config, shard, on_event, random, holds: Holds::default(), clock: None, is_migrating: false }
     }
 
@@ -347,20 +353,21 @@ impl ShardDriver {
             self.shard.close();
             return self.refuse_waiting();
         };
-        let mut waiting = Some((self.config.inbox.drain(), self.config.inbox.take_batches()));
-        let (shard, random) = (&mut self.shard, &mut self.random);
+        let (inbox, shard, random) = (&self.config.inbox, &mut self.shard, &mut self.random);
+        let checks_phase = self.config.can_regroup && !shard.has(Mutant::RunOnRetiredRows);
         let steps = store.view(|snapshot| {
-            let (commands, batches) = waiting.take().unwrap_or_default();
+            // The log refuses the effects of such a group, but a command without any would answer from its rows (P45).
+            if checks_phase && Phase::of(snapshot)?.is_some_and(|phase| phase != Phase::Serving) {
+                return Ok(None);
+            }
             let rows = CachedRows::of(Committed(snapshot));
             let rows = RowsWithGrace { rows, snapshot, clock: self.clock.as_deref(), now: now.time };
-            Ok(shard.run(commands, batches, &rows, now, &mut || random.random()))
+            Ok(Some(shard.run(inbox.drain(), inbox.take_batches(), &rows, now, &mut || random.random())))
         });
         match steps {
-            Ok(steps) => steps.into_iter().for_each(|step| self.perform(step)),
-            Err(error) => {
-                let (commands, batches) = waiting.unwrap_or_default();
-                fail(commands, batches, &engine_error(error));
-            }
+            Ok(Some(steps)) => steps.into_iter().for_each(|step| self.perform(step)),
+            Ok(None) => self.fail_waiting(regrouping()),
+            Err(error) => self.fail_waiting(engine_error(error)),
         }
     }
 
@@ -403,14 +410,10 @@ impl ShardDriver {
     }
 
     fn fail_waiting(&self, error: wire::Error) {
-        fail(self.config.inbox.drain(), self.config.inbox.take_batches(), &error);
-    }
-}
-
-fn fail(commands: VecDeque<Command>, batches: Vec<IncomingBatch>, error: &wire::Error) {
-    batches.into_iter().for_each(|incoming| (incoming.reply)(None));
-    for command in commands {
-        command.reply.send(Err(error.clone().at(&command.endpoint.id())));
+        self.config.inbox.take_batches().into_iter().for_each(|incoming| (incoming.reply)(None));
+        for command in self.config.inbox.drain() {
+            command.reply.send(Err(error.clone().at(&command.endpoint.id())));
+        }
     }
 }
 

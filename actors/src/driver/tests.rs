@@ -9,6 +9,7 @@ use cluster::entry::Entry;
 use cluster::group::{Done, ReadDone};
 use rand::SeedableRng;
 use sdk::runtime::Run;
+use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 use storage::replica::{Generation, ReplicaState};
@@ -55,8 +56,8 @@ impl Inbox for TestInbox {
     fn is_empty(&self) -> bool {
         self.0.lock().unwrap().is_empty()
     }
-    fn drain(&self) -> VecDeque<Command> {
-        std::mem::take(&mut *self.0.lock().unwrap())
+    fn drain(&self) -> Commands<'_> {
+        Box::new(std::mem::take(&mut *self.0.lock().unwrap()).into_iter())
     }
     fn take_batches(&self) -> Vec<IncomingBatch> {
         vec![]
@@ -102,7 +103,8 @@ impl Fixture {
             rows: ReplicaCell::of(ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(2), state).unwrap()),
             inbox: inbox.clone(),
             relay: Arc::new(NoRelay),
-            groups: 4,
+            layout: cluster::layout::Layout::of(4),
+            can_regroup: true,
             public_url: "".into(),
             key: [3; 32],
         };

@@ -4,7 +4,8 @@
 //! linearizable snapshot of one group's rows (P3, P4), or, if the call sets `stale_ok`, whatever the replica has
 //! applied.
 
-use super::view::{ClusterView, no_leader};
+use super::gates::Gates;
+use super::view::{ClusterView, check_readable, no_leader};
 use crate::actor::mailbox::Pushed;
 use crate::blocking::reads::{Budgeted, Mode, ReadPool};
 use crate::blocking::{SlowRuns, block_in_place};
@@ -20,6 +21,7 @@ use crate::rows::{Committed, engine_error, group_time};
 use crate::shard::{Command, ReplyTo, RunCommand};
 use crate::trace::Tracer;
 use bytes::Bytes;
+use cluster::layout::Layout;
 use sdk::runtime::{Rows, Scope};
 use sdk::{Error, Resources, Time, View};
 use std::collections::BTreeMap;
@@ -41,6 +43,7 @@ pub(crate) struct LocalGroups {
     pub tracer: Arc<Tracer>,
     pub in_flight: Arc<InFlight>,
     pub holds: Holds,
+    pub gates: Gates,
     resources: Resources,
     /// The cluster's key, from which entity ids and encryption keys are derived.
     pub key: [u8; 32],
@@ -73,6 +76,7 @@ impl LocalGroups {
             tracer,
             in_flight,
             holds,
+            gates: Gates::of(cluster.groups().keys().copied().filter(|_| cluster.can_regroup())),
             resources,
             key,
             cluster,
@@ -94,6 +98,10 @@ impl LocalGroups {
         run: RunCommand,
     ) -> Result<Bytes, Error> {
         let mailbox = service.mailboxes.get(&group).ok_or_else(no_leader)?;
+        if self.gates.closed_until(group).is_some() {
+            boxed(|| self.gates.pass(group, call.deadline)).await?;
+        }
+        self.cluster.check_serves(group)?;
         let (sender, receiver) = oneshot::channel();
         let in_flight = self.in_flight.begin(&call.account, &call.request_id);
         let span = self.tracer.open(&call, "command").with("group", group.0);
@@ -181,19 +189,21 @@ impl LocalGroups {
         T: Send + 'static,
         R: FnOnce(&dyn Rows, Time) -> Result<T, Error> + Send + 'static,
     {
-        let new_reader = &new_reader;
+        let (new_reader, layout) = (&new_reader, self.layout_to_check(group));
         let read = |store: ReplicaStore, now| async move {
-            let Some(pool) = &self.pool else { return read_snapshot(&store, &self.clock, call, now, new_reader()) };
+            let Some(pool) = &self.pool else {
+                return read_snapshot(&store, layout, &self.clock, call, now, new_reader());
+            };
             if mode == Mode::Short {
                 let (reader, runs) = (new_reader(), self.slow_reads.clone());
                 let short =
                     move |rows: &dyn Rows, now| Budgeted::run(rows, &runs, |rows| reader(rows, now)).transpose();
                 let found = if self.slow_reads.begin() {
                     let (store, clock, owned) = (store.clone(), self.clock.clone(), call.clone());
-                    let read = move || read_snapshot(&store, &clock, &owned, now, short);
+                    let read = move || read_snapshot(&store, layout, &clock, &owned, now, short);
                     boxed(|| pool.slow_read(call.deadline, read)).await?
                 } else {
-                    read_snapshot(&store, &self.clock, call, now, short)
+                    read_snapshot(&store, layout, &self.clock, call, now, short)
                 };
                 if let Some(found) = found? {
                     return Ok(found);
@@ -201,7 +211,9 @@ impl LocalGroups {
             }
             let (reader, clock, owned) = (new_reader(), self.clock.clone(), call.clone());
             boxed(|| {
-                pool.scan(&call.account, call.deadline, move || read_snapshot(&store, &clock, &owned, now, reader))
+                pool.scan(&call.account, call.deadline, move || {
+                    read_snapshot(&store, layout, &clock, &owned, now, reader)
+                })
             })
             .await?
         };
@@ -217,8 +229,10 @@ impl LocalGroups {
         until: Instant,
         reader: impl Fn(&dyn Rows, Time) -> Result<T, Error>,
     ) -> Result<(T, bool), Error> {
-        let read =
-            |store, now| std::future::ready(block_in_place(|| read_snapshot(&store, &self.clock, call, now, &reader)));
+        let layout = self.layout_to_check(group);
+        let read = |store, now| {
+            std::future::ready(block_in_place(|| read_snapshot(&store, layout, &self.clock, call, now, &reader)))
+        };
         let result = self.confirm(group, call, until, read).await;
         if self.pool.is_some() {
             // Yield, so that the task continues on a worker thread. The runtime may have stopped during the blocking
@@ -226,6 +240,12 @@ impl LocalGroups {
             tokio::task::yield_now().await;
         }
         result
+    }
+
+    /// Returns the group's layout, if reads must check the group's phase.
+    fn layout_to_check(&self, group: GroupId) -> Option<Layout> {
+        let is_checked = self.cluster.can_regroup() && !self.cluster.env.has(Mutant::TrustRouter);
+        is_checked.then(|| self.cluster.layout_of(group))
     }
 
     /// Calls `read` once the replica has every write that was acknowledged before the call, or at once if the call
@@ -237,6 +257,7 @@ impl LocalGroups {
         until: Instant,
         read: impl Fn(ReplicaStore, Time) -> F,
     ) -> Result<(T, bool), Error> {
+        self.cluster.check_serves(group)?;
         let entry = self.cluster.group(group)?;
         let store = entry.rows.get().ok_or_else(no_leader)?;
         let now = self.clock.now();
@@ -281,6 +302,7 @@ impl LocalGroups {
 
 fn read_snapshot<T>(
     store: &ReplicaStore,
+    layout: Option<Layout>,
     clock: &Clock,
     call: &Call,
     now: Time,
@@ -291,7 +313,8 @@ fn read_snapshot<T>(
         let found = store.view(|snapshot| {
             let read =
                 |now| reader(&RowsWithGrace { rows: Committed(snapshot), snapshot, clock: Some(clock), now }, now);
-            Ok(group_time(snapshot, service, now).and_then(read))
+            let readable = layout.map_or(Ok(()), |layout| check_readable(snapshot, layout));
+            Ok(readable.and_then(|()| group_time(snapshot, service, now)).and_then(read))
         });
         found.unwrap_or_else(|error| Err(engine_error(error)))
     })

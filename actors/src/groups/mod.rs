@@ -6,10 +6,12 @@
 //! | [`search`] | chooses the next node to try for a group |
 //! | [`retry`], [`budget`] | decide whether and when a failed attempt is repeated |
 //! | [`local`] | runs commands and reads on this node's replicas |
+//! | [`gates`] | make commands wait at the end of a regrouping |
 //! | [`scatter`] | runs one operation on many groups |
 //! | [`lease`] | obtains a worker number from the meta group |
 
 mod budget;
+pub(crate) mod gates;
 pub(crate) mod lease;
 pub(crate) mod local;
 pub(crate) mod retry;

@@ -147,6 +147,11 @@ impl<'a> Retries<'a> {
         Ok(())
     }
 
+    /// Starts again with short waits and a free send, because the call's entity has moved to another group.
+    pub(crate) fn follow_entity(&mut self) {
+        (self.rounds, self.next_send_is_free) = (0, true);
+    }
+
     /// Whether the call may be sent to another node now. Unless the send is free, this charges the budget.
     pub(crate) fn may_send(&mut self) -> bool {
         self.next_send_is_free || self.cluster.retry_budget.spend(monotonic_now())
@@ -221,7 +226,7 @@ impl<'a> Retries<'a> {
     }
 
     /// Corrects the outcome: a caller must not get `not_run` while an earlier attempt may have run.
-    fn final_error(&self, error: Error) -> Error {
+    pub(crate) fn final_error(&self, error: Error) -> Error {
         let is_fenced = error.is(&reasons::ID_GIVEN_UP);
         match error.outcome {
             Outcome::NotRun if self.may_have_run && !is_fenced => error.with_outcome(Outcome::Unknown),

@@ -11,6 +11,7 @@ use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, GroupResult, GroupsRequest, GroupsResponse, PeerRequest};
 use crate::registry::codec::Codec;
+use crate::rows::regrouping;
 use crate::trace::Tracer;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join, join_all};
@@ -41,6 +42,11 @@ pub(crate) trait GroupOperation: Sync {
     /// Whether the operation writes, and therefore needs the group's leader.
     fn writes(&self) -> bool {
         false
+    }
+
+    /// Whether the operation fails for a group that is not in the serving layout.
+    fn needs_serving_group(&self) -> bool {
+        true
     }
 
     /// Runs the operation on a local replica.
@@ -80,7 +86,7 @@ pub(crate) struct Scatter {
 }
 
 impl Scatter {
-    /// Runs `operation` on every data group. Fails unless all of them succeed.
+    /// Runs `operation` on every serving group. Fails unless all of them succeed.
     pub(crate) async fn run_on_all(&self, operation: &dyn GroupOperation, call: &Call) -> Result<Collected, Error> {
         self.run_on(operation, call, self.cluster.data_groups().collect()).await
     }
@@ -101,6 +107,10 @@ impl Scatter {
             groups.into_iter().map(|group| (group, NodeSearch::new(group, requirement))).collect();
         let mut collected = Collected::default();
         while !pending.is_empty() {
+            let layout = self.cluster.layout();
+            if operation.needs_serving_group() && !pending.keys().all(|group| layout.contains(*group)) {
+                return Err(retries.final_error(regrouping()));
+            }
             let (local, remote) = self.assign(&pending);
             if !call.stale_ok || (local.is_empty() && remote.is_empty()) {
                 pending.keys().try_for_each(|group| retries.check_quorum(*group))?;
@@ -133,6 +143,21 @@ impl Scatter {
             }
         }
         Ok(collected)
+    }
+
+    /// Makes one attempt on the replicas of one node.
+    pub(crate) async fn run_at(
+        &self,
+        operation: &dyn GroupOperation,
+        call: &Call,
+        node: NodeId,
+        groups: Vec<GroupId>,
+    ) -> Vec<(GroupId, Attempt)> {
+        if node == self.cluster.me {
+            return self.run_local(operation, call, groups, call.deadline).await;
+        }
+        let attempts = self.run_remote(operation, call, node, groups, call.deadline).await;
+        attempts.into_iter().map(|(_, group, attempt)| (group, attempt)).collect()
     }
 
     /// Decides where each pending group is tried in this round.

@@ -5,14 +5,18 @@ use crate::clock::{Clock, monotonic_now};
 use crate::env::Env;
 use crate::peers::Peers;
 use crate::protocol::PeerResponse;
+use crate::rows::{engine_error, regrouping};
 use cluster::group::Group;
-use cluster::meta::Meta;
-use cluster::runtime::ReplicaCell;
+use cluster::layout::Layout;
+use cluster::meta::{self, Meta, MetaError};
+use cluster::runtime::{Phase, ReplicaCell};
+use rand::Rng;
 use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
+use storage::replica::Rows;
 use tokio::sync::watch;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
@@ -33,7 +37,7 @@ pub(crate) struct ClusterView {
     pub clock: Arc<Clock>,
     pub(super) retry_budget: RetryBudget,
     groups: BTreeMap<GroupId, GroupEntry>,
-    /// The metadata at start-up. It is used only for what never changes: the number of groups and their hash slots.
+    /// The metadata at start-up. It is used only for what never changes: the groups and their layouts.
     initial: Arc<Meta>,
     meta: watch::Receiver<Arc<Meta>>,
     /// Leader hints from earlier calls, used when no local replica knows a group's leader. Zero means that there is no
@@ -85,14 +89,68 @@ impl ClusterView {
         self.groups.get(&group).ok_or_else(no_leader)
     }
 
-    /// The groups that own entities, which are all but the meta group.
-    pub(crate) fn data_groups(&self) -> impl Iterator<Item = GroupId> {
-        self.initial.topology.owners()
+    /// Whether the cluster has more than one layout.
+    pub(crate) fn can_regroup(&self) -> bool {
+        self.initial.layouts.is_some()
     }
 
-    /// The group that owns an entity.
+    /// The layout to which calls are sent.
+    pub(crate) fn layout(&self) -> Layout {
+        if self.can_regroup() { self.meta.borrow().layout() } else { self.initial.layout() }
+    }
+
+    /// The layout to which a data group belongs.
+    pub(crate) fn layout_of(&self, group: GroupId) -> Layout {
+        self.initial.layout_of(group)
+    }
+
+    /// The groups that own entities at present.
+    pub(crate) fn data_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
+        self.layout().groups()
+    }
+
+    /// The group that owns an entity at present.
     pub(crate) fn group_of(&self, account: &str, service: &str, entity: &str) -> GroupId {
-        self.initial.topology.group_of(account, service, entity)
+        self.layout().owner(account, service, entity)
+    }
+
+    /// Fails unless this node's meta says that the group serves. A group that was rebuilt without its rows has no phase
+    /// that could say otherwise.
+    pub(crate) fn check_serves(&self, group: GroupId) -> Result<(), Error> {
+        let serves = |meta: &Meta| meta.layout().contains(group) && !meta.may_lack_decision();
+        if !self.can_regroup() || serves(&self.meta.borrow()) { Ok(()) } else { Err(regrouping()) }
+    }
+
+    /// Runs `operation` again if it fails while the cluster switches to another layout.
+    pub(crate) async fn across_layouts<T, F>(&self, operation: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        loop {
+            let layout = self.layout();
+            match operation().await {
+                Err(_) if self.layout() != layout => {}
+                result => return result,
+            }
+        }
+    }
+
+    /// Waits until this node's copy of meta meets the condition.
+    pub(crate) async fn wait_for_meta(&self, condition: impl Fn(&Meta) -> bool) {
+        // This fails only if the node is stopping.
+        let _ = self.meta.clone().wait_for(|meta| condition(meta)).await;
+    }
+
+    /// Changes meta, on the leader of the meta group.
+    pub(crate) async fn update_meta<T>(&self, change: impl FnOnce(&mut Meta) -> Result<T, String>) -> Result<T, Error> {
+        let group = self.group(GroupId::META)?;
+        let store = group.rows.get().ok_or_else(no_leader)?;
+        let (epoch, now) = (self.env.random().random(), self.clock.now());
+        match meta::update(&*group.handle, &store, epoch, now.0, change).await {
+            Ok((result, _)) => Ok(result),
+            Err(MetaError::Refused(why)) => Err(reasons::NOT_RUN.refuse(why)),
+            Err(error) => Err(reasons::NO_LEADER.refuse(error.to_string())),
+        }
     }
 
     pub(crate) fn has_replica(&self, group: GroupId) -> bool {
@@ -176,4 +234,13 @@ impl ClusterView {
 /// The error for a call that reached a node which cannot serve the group.
 pub(crate) fn no_leader() -> Error {
     reasons::NO_LEADER.refuse("this node does not lead the entity's group just now").retry_after_ms(200)
+}
+
+/// Fails unless `rows`, which belong to a group of `layout`, are all the rows of its entities (P45).
+pub(crate) fn check_readable(rows: &Rows<'_>, layout: Layout) -> Result<(), Error> {
+    match Phase::of(rows).map_err(engine_error)? {
+        Some(Phase::Serving | Phase::Frozen(_)) => Ok(()),
+        None if layout.is_initial() => Ok(()),
+        _ => Err(regrouping()),
+    }
 }

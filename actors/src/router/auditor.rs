@@ -1,4 +1,4 @@
-//! A background task that audits the cluster after a loss of writes. It runs on the leader of the first data group
+//! A background task that audits the cluster after a loss of writes. It runs on the leader of the first serving group
 //! (P31).
 //!
 //! The task starts audits by itself, so an audit follows every forced removal and recovery, even if that operation was
@@ -7,7 +7,7 @@
 use super::Router;
 use crate::clock::monotonic_now;
 use crate::rows::{Committed, engine_error};
-use crate::system::losses::store::{AuditState, HOME, first_open};
+use crate::system::losses::store::{AuditState, first_open};
 use crate::system::losses::{self, Loss, audit};
 use cluster::meta::Meta;
 use futures::future::{Either, select};
@@ -59,8 +59,8 @@ pub(super) fn start(router: &Router) {
 
 /// Reads the audit's state and the first unacknowledged loss, if this node leads the group that stores them.
 fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Error> {
-    let cluster = &router.parts.cluster;
-    let led = cluster.groups().get(&HOME).filter(|_| cluster.leads(HOME));
+    let (cluster, home) = (&router.parts.cluster, router.parts.cluster.layout().first());
+    let led = cluster.groups().get(&home).filter(|_| cluster.leads(home));
     let Some(store) = led.and_then(|entry| entry.rows.get()) else { return Ok(None) };
     let read = |rows: &Committed<'_>| Ok(Some((AuditState::read(rows)?, first_open(rows)?)));
     store.view(|rows| Ok(read(&Committed(rows)))).map_err(engine_error)?
@@ -70,7 +70,7 @@ fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Erro
 async fn run(router: &Router, meta: &Meta, ticks: &mut Interval) -> Result<(), Error> {
     let call = |call| router.dispatch_later(call);
     let obsolete = async {
-        while router.parts.cluster.leads(HOME) && router.meta().rebuilds == meta.rebuilds {
+        while router.parts.cluster.leads(meta.layout().first()) && router.meta().rebuilds == meta.rebuilds {
             ticks.tick().await;
         }
     };

@@ -124,22 +124,22 @@ impl EntityRouter {
         run: RunEntity,
     ) -> Result<EntityReply, Error> {
         let (entity, group) = self.locate(&call, key)?;
-        let target = EntityCall { service, call, entity, group, run };
+        let mut target = EntityCall { service, call, entity, group, run };
         if target.call.endpoint.settles && target.safety() == Safety::AtMostOnce && !self.cluster.is_alone() {
             return boxed(|| self.route_in_session(target)).await.map_err(for_caller);
         }
-        self.route(&target).await.map_err(for_caller)
+        self.route(&mut target).await.map_err(for_caller)
     }
 
     /// Routes a command under an id of the router's [`Session`], so that its reply survives a change of leader.
     async fn route_in_session(&self, mut target: EntityCall<'_>) -> Result<EntityReply, Error> {
         let (id, _ticket) = self.session.begin(&*self.cluster.env);
         target.call.request_id = id;
-        match self.route(&target).await {
+        match self.route(&mut target).await {
             // The caller did not ask for a session, so its call must not fail because the shard has too many sessions.
             Err(error) if error.outcome == Outcome::NotRun && is_sessions_full(&error) => {
                 target.call.request_id = RequestId::None;
-                self.route(&target).await
+                self.route(&mut target).await
             }
             result => result,
         }
@@ -171,8 +171,9 @@ impl EntityRouter {
                 }),
                 false => RunEntity::Query(run.clone()),
             };
-            let reply =
-                self.route(&EntityCall { service, call: call.clone(), entity: entity.clone(), group, run }).await?;
+            let group = self.group_of(&call, &entity);
+            let mut target = EntityCall { service, call: call.clone(), entity: entity.clone(), group, run };
+            let reply = self.route(&mut target).await?;
             if reply.body != seen || monotonic_now() >= until {
                 return Ok(reply.body);
             }
@@ -184,17 +185,27 @@ impl EntityRouter {
     /// The entity that a call addresses, and the group that owns it.
     fn locate(&self, call: &Call, key: Option<Key>) -> Result<(Arc<str>, GroupId), Error> {
         let entity = entity_id::of(call, key, &self.local.key, &*self.cluster.env)?;
-        let group = self.cluster.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
+        let group = self.group_of(call, &entity);
         Ok((entity, group))
     }
 
+    fn group_of(&self, call: &Call, entity: &str) -> GroupId {
+        self.cluster.group_of(call.endpoint.space(&call.account), call.endpoint.service, entity)
+    }
+
     /// Tries one node after another until the call is answered or cannot be repeated.
-    async fn route(&self, target: &EntityCall<'_>) -> Result<EntityReply, Error> {
-        let (cluster, group, safety) = (&*self.cluster, target.group, target.safety());
+    async fn route(&self, target: &mut EntityCall<'_>) -> Result<EntityReply, Error> {
+        let (cluster, safety) = (&*self.cluster, target.safety());
         let mut retries = Retries::for_call(cluster, target.call.deadline, safety);
         let requirement = if safety == Safety::ReadOnly { Requirement::Replica } else { Requirement::Leader };
-        let mut search = NodeSearch::new(group, requirement);
+        let mut search = NodeSearch::new(target.group, requirement);
         loop {
+            if !cluster.layout().contains(target.group) {
+                target.group = self.group_of(&target.call, &target.entity);
+                search = NodeSearch::new(target.group, requirement);
+                retries.follow_entity();
+            }
+            let (target, group) = (&*target, target.group);
             if !target.allows_stale() {
                 retries.check_quorum(group)?;
             }

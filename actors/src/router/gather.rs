@@ -34,7 +34,7 @@ impl Gather<'_> {
         let wanted = wanted(&call.body)?;
         // Reject a bad cursor before any group is asked.
         wanted.after()?;
-        let collected = self.scatter.run_on_all(&self, &call).await?;
+        let collected = self.scatter.cluster.across_layouts(|| self.scatter.run_on_all(&self, &call)).await?;
         let parts = collected.results.into_iter().map(|result| result.into_lines().unwrap_or_default());
         let (lines, cursor) = merge(parts.collect(), &wanted, *order);
         let reply = page(lines, cursor)?.into();
@@ -70,9 +70,9 @@ impl Gather<'_> {
             let (after, limit, rows_max) = (wanted.after()?, limit.min(wanted.of_each()), wanted.rows_max());
             let new_reader = || {
                 let (account, service, body) = (call.account.clone(), call.endpoint.service, call.body.clone());
-                let (cluster, part, after) = (cluster.clone(), part.clone(), after.clone());
+                let (layout, part, after) = (cluster.layout_of(group), part.clone(), after.clone());
                 move |rows: &dyn Rows, now| {
-                    let owns = &|entity: &str| cluster.group_of(&account, service, entity) == group;
+                    let owns = &|entity: &str| layout.owner(&account, service, entity) == group;
                     let scope =
                         GatherScope { account: account.clone(), service, rows, now, after, limit, rows_max, owns };
                     part(&scope, &body).map(GroupResult::Lines)

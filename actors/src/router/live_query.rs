@@ -11,7 +11,7 @@ use crate::call::{Call, EntityWatch};
 use crate::clock::monotonic_now;
 use crate::groups::local::{LocalGroups, RunQuery};
 use crate::groups::retry::READ_ATTEMPT;
-use crate::groups::view::{ClusterView, GroupEntry, no_leader};
+use crate::groups::view::{ClusterView, GroupEntry, check_readable, no_leader};
 use crate::registry::ServiceEntry;
 use bytes::Bytes;
 use sdk::Error;
@@ -85,6 +85,11 @@ impl LiveQueries {
         let group = self.cluster.group_of(account, service, entity);
         let entry = self.cluster.group(group).ok().filter(|_| self.cluster.has_replica(group))?;
         let watch = self.watches.get(&group)?.watch(&entry.rows, keys::watch_key(account, service, entity));
+        // This node may not know yet that the group has retired. Its rows would then never change again.
+        if self.cluster.can_regroup() {
+            let layout = self.cluster.layout_of(group);
+            entry.rows.get()?.view(|rows| Ok(check_readable(rows, layout))).ok()?.ok()?;
+        }
         Some(Box::new(LocalWatch { watch: Some(watch), freshness: self.freshness.get(&group)?.clone() }))
     }
 

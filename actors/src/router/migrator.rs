@@ -3,11 +3,9 @@
 
 use super::{Parts, Router};
 use crate::clock::monotonic_now;
-use crate::groups::view::no_leader;
 use crate::system::migration::MIGRATION_FAILED;
 use crate::system::migration::run::{Position, Run};
-use cluster::meta::{self, Meta, MigrationProgress};
-use rand::Rng;
+use cluster::meta::{Meta, MigrationProgress};
 use sdk::Error;
 use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
@@ -82,8 +80,6 @@ async fn migrate(parts: &Parts, began_in: &Meta, from: Format) -> bool {
 
 /// Records the progress, or with `None` the end.
 async fn record(parts: &Parts, began_in: &Meta, progress: Option<MigrationProgress>) -> Result<(), Error> {
-    let (cluster, group) = (&parts.cluster, parts.cluster.group(GroupId::META)?);
-    let store = group.rows.get().ok_or_else(no_leader)?;
     let change = |meta: &mut Meta| {
         if meta.rebuilds != began_in.rebuilds {
             return Err("a group was rebuilt".into());
@@ -92,6 +88,5 @@ async fn record(parts: &Parts, began_in: &Meta, progress: Option<MigrationProgre
         meta.migration = meta.migration.take().and(progress);
         Ok(())
     };
-    let (epoch, now) = (cluster.env.random().random(), cluster.clock.now());
-    meta::update(&*group.handle, &store, epoch, now.0, change).await.map(drop).map_err(|_| no_leader())
+    parts.cluster.update_meta(change).await
 }

@@ -25,6 +25,7 @@ mod invocations;
 mod live_query;
 mod migrator;
 mod peer_times;
+mod regrouper;
 mod relay;
 #[doc(hidden)]
 pub mod rules;

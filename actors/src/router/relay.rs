@@ -73,7 +73,7 @@ impl OutboxRelay for RouterRelay {
     fn timer_blockers(&self, group: GroupId) -> TimerBlockers {
         let Some(router) = self.router() else { return TimerBlockers::default() };
         let cluster = &router.parts.cluster;
-        let paused = router.meta().backups.paused;
+        let paused = router.meta().backups.paused || router.parts.local.gates.closed_until(group).is_some();
         TimerBlockers { clock_off: cluster.check_clock().is_err(), paused, disk_full: cluster.peers.disk_full(group) }
     }
 }

@@ -15,7 +15,7 @@ use crate::mutants::Mutant;
 use crate::protocol::{self, CallHeader, CallRequest, GroupsRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
 use crate::registry::codec::Codec;
-use crate::system::{account_data, losses, migration, outcome, parked, tables};
+use crate::system::{account_data, losses, migration, outcome, parked, regroup, tables};
 use bytes::Bytes;
 use rand::Rng;
 use sdk::Error;
@@ -94,6 +94,7 @@ impl Router {
             PeerRequest::Table(request) => tables::serve(system, request, deadline).await,
             PeerRequest::AccountData(writes, request) => account_data::serve(system, writes, request, deadline).await,
             PeerRequest::Migration(writes, request) => migration::serve(system, writes, request, deadline).await,
+            PeerRequest::Regroup(writes, request) => regroup::tasks::serve(system, writes, request, deadline).await,
             PeerRequest::Audit(writes, request) => losses::store::serve(system, writes, request, deadline).await,
         }
     }

@@ -105,14 +105,15 @@ impl Router {
         for service in services.into_iter().map(Arc::new) {
             let mut actors = BTreeMap::new();
             for (id, group) in groups.iter().filter(|(id, _)| **id != GroupId::META) {
-                let mailbox = Arc::new(Mailbox::default());
+                let mailbox = Arc::new(Mailbox::new(env.share_time()));
                 let shard = ShardConfig {
                     service: service.clone(),
                     group: group.handle.clone(),
                     rows: group.rows.clone(),
                     inbox: mailbox.clone(),
                     relay: relay.clone(),
-                    groups: initial.topology.groups,
+                    layout: initial.layout_of(*id),
+                    can_regroup: initial.layouts.is_some(),
                     key,
                     public_url: node.public_url.clone(),
                 };
@@ -160,6 +161,7 @@ impl Router {
         }
         super::migrator::start(&router);
         super::auditor::start(&router);
+        super::regrouper::start(&router);
         sweeper::start(&router, idle_config.sweep_interval);
         super::clock_steps::start(&router);
         super::peer_times::start(&router);

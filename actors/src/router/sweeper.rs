@@ -44,8 +44,8 @@ pub(super) fn start(router: &Router, interval: Duration) {
 fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
     // Read the terms of the groups that this node leads before updating the clock. The clock is then at least as late
     // as every time that earlier leaders recorded.
-    let data_groups = cluster.groups().iter().filter(|(id, _)| **id != GroupId::META);
-    let led: Vec<_> = data_groups.filter_map(|(_, group)| Some((&group.handle, group.handle.leading()?))).collect();
+    let data_groups = cluster.data_groups().filter_map(|group| cluster.group(group).ok());
+    let led: Vec<_> = data_groups.filter_map(|group| Some((&group.handle, group.handle.leading()?))).collect();
     if let Err(error) = local.clock.follow_replicas() {
         tracing::error!(%error, "cannot read a group's time");
     }
@@ -58,7 +58,8 @@ fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
 }
 
 fn sweep_group(Parts { cluster, services, local, .. }: &Parts, group: GroupId, cache: &mut WorkCache) {
-    let (led, now) = (cluster.groups().get(&group).filter(|_| cluster.leads(group)), local.clock.now());
+    let has_own_work = cluster.leads(group) && cluster.layout().contains(group);
+    let (led, now) = (cluster.groups().get(&group).filter(|_| has_own_work), local.clock.now());
     let store = led.and_then(|entry| entry.rows.get());
     for service in services.iter() {
         let Some(mailbox) = service.mailboxes.get(&group) else { continue };

@@ -1,7 +1,7 @@
 //! Wakes the live queries of one group when the rows that they follow change.
 
 use bytes::Bytes;
-use cluster::runtime::{ChangeListener, ReplicaCell};
+use cluster::runtime::{ChangeListener, Changes, ReplicaCell};
 use futures::FutureExt;
 use sdk::runtime::keys;
 use std::collections::BTreeMap;
@@ -99,11 +99,11 @@ impl Drop for Watch {
 }
 
 impl ChangeListener for Watches {
-    fn changed(&self, keys: &[Bytes]) {
+    fn changed(&self, changes: &Changes) {
         let entities = self.lock();
         let mut changed = BTreeMap::<Vec<u8>, Vec<&Bytes>>::new();
         let rows = keys::rows_within(None);
-        for key in keys {
+        for key in &changes.keys {
             match keys::watch_key_of(key) {
                 Some(entity_key) if entities.contains_key(&entity_key) => {
                     changed.entry(entity_key).or_default().push(key);
@@ -146,7 +146,7 @@ mod tests {
         let mut watch = watches.watch(&replica, keys::watch_key("alice", "db", "shop"));
         let is_woken = |watch: &Watch| watch.changed().now_or_never().is_some();
         let wakes = |watch: &Watch, key: Bytes| {
-            watches.changed(&[key]);
+            watches.changed(&Changes { keys: vec![key], ..Changes::default() });
             is_woken(watch)
         };
         assert!(wakes(&watch, key("shop", "stock/1")));

@@ -57,6 +57,7 @@ use batch::Batch;
 use cipher::ReplyCipher;
 use cluster::entry::{Entry, Fence};
 use cluster::group::Settled;
+use cluster::layout::Layout;
 use command::RunContext;
 use incoming::Incoming;
 use outbox::Outbox;
@@ -65,7 +66,7 @@ pub use quarantine::QuarantineEntry;
 use sdk::runtime::{Declared, Delta, Op, Rows};
 use sdk::{Error, Service, Time};
 use sessions::Sessions;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 use sweep::Sweeps;
@@ -139,9 +140,9 @@ enum SpeculativeState {
 }
 
 impl Shard {
-    /// Creates a closed shard. `groups` is the number of groups that own entities, and `key` is the cluster's key.
-    pub fn new(service: Arc<Service>, group: GroupId, groups: u16, key: [u8; 32], public_url: Arc<str>) -> Shard {
-        let shard_id = ShardId { service: service.name(), group, groups };
+    /// Creates a closed shard. `layout` is the one to which `group` belongs, and `key` is the cluster's key.
+    pub fn new(service: Arc<Service>, group: GroupId, layout: Layout, key: [u8; 32], public_url: Arc<str>) -> Shard {
+        let shard_id = ShardId { service: service.name(), group, layout };
         let tables = service.tables().into();
         Shard {
             service,
@@ -176,6 +177,10 @@ impl Shard {
 
     pub(crate) fn set_mutants(&mut self, mutants: Mutants) {
         self.mutants = mutants;
+    }
+
+    pub(crate) fn has(&self, mutant: Mutant) -> bool {
+        self.mutants.has(mutant)
     }
 
     pub fn is_open(&self) -> bool {
@@ -325,7 +330,7 @@ impl Shard {
     /// open.
     pub fn run(
         &mut self,
-        commands: VecDeque<Command>,
+        commands: impl IntoIterator<Item = Command>,
         batches: Vec<IncomingBatch>,
         rows: &dyn Rows,
         now: Now,

@@ -21,7 +21,7 @@ impl Shard {
             return Ok(None);
         }
         let space = endpoint.space(&command.account);
-        let owner = |entity: &str| wire::slot::owner(self.shard_id.groups, space, endpoint.service, entity);
+        let owner = |entity: &str| self.shard_id.layout.owner(space, endpoint.service, entity);
         let seed = Sha256::new().chain_update("entity").chain_update(on.seed).finalize();
         let (mut random, group) = (StdRng::from_seed(seed.into()), owner(&command.entity));
         Ok(std::iter::repeat_with(|| uuid(random.random())).find(|entity| owner(entity) == group).map(Arc::from))

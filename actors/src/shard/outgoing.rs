@@ -14,8 +14,8 @@ use std::collections::VecDeque;
 pub(super) struct ShardId {
     pub service: &'static str,
     pub group: wire::ids::GroupId,
-    /// The number of groups that own entities, which is fixed when the cluster is created.
-    pub groups: u16,
+    /// The layout of the group. No message crosses into another.
+    pub layout: cluster::layout::Layout,
 }
 
 /// Messages that are already encoded, so that adding them to the outbox cannot fail.
@@ -69,7 +69,7 @@ impl ShardId {
 
     /// The shard of an entity.
     pub(super) fn shard_of(&self, account: &str, service: &str, entity: &str) -> ShardAddress {
-        ShardAddress { service: service.into(), group: wire::slot::owner(self.groups, account, service, entity) }
+        ShardAddress { service: service.into(), group: self.layout.owner(account, service, entity) }
     }
 }
 

@@ -72,7 +72,12 @@ impl Channels {
         within.all(|(ends, before)| self.0.get(ends).is_none_or(|channel| channel.deleted >= before.last))
     }
 
-    /// The key prefixes of the rows that [`Channels::has_received`] needs for the channels within `service`.
+    /// The key prefixes of the rows that [`Channels::has_received`] needs.
+    pub(crate) fn prefixes() -> Vec<Vec<u8>> {
+        vec![vec![CHANNEL], vec![HIGH_WATER_MARK]]
+    }
+
+    /// Like [`Channels::prefixes`], for the channels within `service`.
     pub(crate) fn prefixes_within(service: &str) -> Vec<Vec<u8>> {
         [CHANNEL, HIGH_WATER_MARK].map(|tag| [&prefix(tag, service)[..], service.as_bytes(), &[0]].concat()).into()
     }

@@ -12,8 +12,9 @@
 //! | [`losses`] | `Losses`, `AcknowledgeLosses` |
 //! | [`migration`] | `MigrateAccount`, `UpgradeReport`, `DismissUpgradeReport`, `ReviewUpgrade` |
 //! | [`tree`] | `Tree` |
+//! | [`regroup`] | `SpreadGroups` |
 //!
-//! [`backlog`] and [`hot`] provide figures for metrics and status, and [`regroup`] moves the rows of a restore.
+//! [`backlog`] and [`hot`] provide figures for metrics and status.
 //! The node adds further endpoints to `_` with [`system_endpoints!`](crate::system_endpoints). Its table in
 //! `node/server/src/system.rs` lists all that clients can call.
 
@@ -46,6 +47,8 @@ use losses::{AcknowledgeLossesRequest, LossesRequest};
 use migration::{DismissUpgradeReportRequest, MigrateAccountRequest, ReviewUpgradeRequest, UpgradeReportRequest};
 use outcome::OutcomeRequest;
 use parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use regroup::SpreadGroupsRequest;
+use regroup::source::Copies;
 use sdk::retain::RetainRequest;
 use sdk::{Error, Key};
 use std::sync::Arc;
@@ -92,6 +95,7 @@ pub(crate) struct System {
     local: Arc<LocalGroups>,
     scatter: Arc<Scatter>,
     pub hot: Arc<HotEntities>,
+    pub copies: Copies,
     table_permits: Semaphore,
 }
 
@@ -103,15 +107,30 @@ impl System {
         scatter: Arc<Scatter>,
         hot: Arc<HotEntities>,
     ) -> System {
-        System { cluster, services, local, scatter, hot, table_permits: Semaphore::new(tables::CONCURRENT_PAGES) }
+        let copies = Copies::of(cluster.groups().keys().copied());
+        System {
+            cluster,
+            services,
+            local,
+            scatter,
+            hot,
+            copies,
+            table_permits: Semaphore::new(tables::CONCURRENT_PAGES),
+        }
     }
 
     /// Answers a call. `call_service` calls an endpoint of a service, which may be internal.
-    pub(crate) async fn dispatch(
-        &self,
-        call: Call,
-        call_service: impl FnOnce(Call) -> Pending,
-    ) -> Result<Bytes, Error> {
+    pub(crate) async fn dispatch(&self, call: Call, call_service: impl Fn(Call) -> Pending) -> Result<Bytes, Error> {
+        let answer = || self.answer(call.clone(), &call_service);
+        // Without a request id, a repeated import would set its timers twice.
+        let imports = [ImportRequest::ENDPOINT, ImportTimersRequest::ENDPOINT].contains(&call.endpoint.name);
+        match imports && call.request_id == RequestId::None {
+            true => answer().await,
+            false => self.cluster.across_layouts(answer).await,
+        }
+    }
+
+    async fn answer(&self, call: Call, call_service: impl FnOnce(Call) -> Pending) -> Result<Bytes, Error> {
         let reply = match call.endpoint.name {
             OutcomeRequest::ENDPOINT => outcome::outcome(self, call).await,
             JobsRequest::ENDPOINT => tables::jobs(self, call).await,
@@ -130,6 +149,7 @@ impl System {
             RetryParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Retry).await,
             DropParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Drop).await,
             TreeRequest::ENDPOINT => tree::tree(self, call).await,
+            SpreadGroupsRequest::ENDPOINT => regroup::spread::spread(self, call).await,
             LossesRequest::ENDPOINT => losses::list(self, call).await,
             AcknowledgeLossesRequest::ENDPOINT => losses::acknowledge(self, call).await,
             MigrateAccountRequest::ENDPOINT => migration::run::migrate_account(self, call).await,

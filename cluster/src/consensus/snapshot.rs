@@ -50,6 +50,10 @@ impl Replica {
 
     pub(super) fn snapshot_built(&mut self, handle: SnapshotHandle, now: Duration, settings: &Settings) {
         if let Some((to, _)) = self.outgoing.building.take() {
+            if self.node.raft.prs().get(to.0).is_none() {
+                // The peer has left the group. The release ends its transfer, which would keep others from its node.
+                return self.node.store().snapshot_cache.borrow_mut().retired.push(handle.id);
+            }
             // Start retaining the log now, although raft-rs has not decided to send the snapshot yet.
             let (index, deadline) = (handle.index.0, now + settings.snapshot_max);
             let stream = PeerTransfer { hold: Some(index), index, deadline, install_deadline: None };

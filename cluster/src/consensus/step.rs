@@ -36,7 +36,9 @@ impl Replica {
         now: Duration,
         settings: &Settings,
     ) -> Result<(), Damage> {
-        let Ok(message) = pb::Message::parse_from_carllerche_bytes(bytes) else {
+        // This copies the entries. Otherwise a small one would keep the connection's whole buffer in memory until it is
+        // purged, with the large entries of other groups.
+        let Ok(message) = pb::Message::parse_from_bytes(bytes) else {
             tracing::warn!(group = %self.group, "dropped a Raft message that could not be decoded");
             return Ok(());
         };

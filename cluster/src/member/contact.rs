@@ -20,7 +20,7 @@ impl Member {
 
     /// Whether this node can use none of the groups that hold data.
     pub fn is_isolated(&self, within: Duration) -> bool {
-        let reaches_any = |contact: &Contact| contact.meta.topology.owners().any(|group| contact.reaches(group));
+        let reaches_any = |contact: &Contact| contact.meta.layout().groups().any(|group| contact.reaches(group));
         !self.has_lease() || !self.with_contact(within, reaches_any)
     }
 

@@ -27,8 +27,8 @@ impl Member {
                 warned = Instant::now();
                 tracing::warn!(
                     waits_for = names(&silent, ", "),
-                    "this data directory is a copy, so its replicas vote only once the other replicas have answered; \
-                     see commons doctor"
+                    "this data directory may be an old copy, so its replicas vote only once the other replicas have \
+                     answered; see commons doctor"
                 );
             }
         }
@@ -55,7 +55,7 @@ impl Member {
 impl MemberState {
     /// Whether the original of this directory may have created the replica after the copy was made.
     pub(super) fn may_have_forgotten(&self, replica: ReplicaId) -> bool {
-        self.parts.is_copy && self.first_new_replica.get().is_none_or(|first| replica < *first)
+        self.parts.provenance.may_be_old() && self.first_new_replica.get().is_none_or(|first| replica < *first)
     }
 
     fn has_caught_up(&self, views: &[GroupView]) -> bool {

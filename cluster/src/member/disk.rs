@@ -15,6 +15,11 @@ impl Member {
         self.inner.disk.clone()
     }
 
+    /// Returns how much can be written before this node's disk is low, if it has been measured.
+    pub fn spare_disk_bytes(&self) -> Option<u64> {
+        self.inner.receiver.space().spare_bytes()
+    }
+
     /// Returns the durations of this node's fsyncs, and the means to compare them with those of other nodes.
     pub fn disk_speed(&self) -> &DiskSpeed {
         &self.inner.disk_speed

@@ -26,10 +26,19 @@ pub enum EvictError {
     NotYet(String),
 }
 
+/// An eviction that has not begun.
+pub struct PlannedEviction {
+    pub eviction: Eviction,
+    /// The newest meta of the survivors, from which it was planned.
+    pub meta: Arc<Meta>,
+    /// The time before it may begin.
+    pub wait: Duration,
+}
+
 impl Member {
-    /// Plans the eviction of the nodes in `named` without changing anything. Returns the plan and the time to wait
-    /// before it may begin, or `None` if the nodes can be removed without an eviction.
-    pub async fn plan_eviction(&self, named: &BTreeSet<NodeId>) -> Result<Option<(Eviction, Duration)>, EvictError> {
+    /// Plans the eviction of the nodes in `named` without changing anything. Returns `None` if the nodes can be removed
+    /// without an eviction.
+    pub async fn plan_eviction(&self, named: &BTreeSet<NodeId>) -> Result<Option<PlannedEviction>, EvictError> {
         // Before format 4, nodes hold no leases, so nothing would stop a removed node from serving if it came back.
         if self.inner.current_meta().active < Format::V4 {
             return Ok(None);
@@ -38,7 +47,7 @@ impl Member {
         let planned = eviction::plan(&meta, named, &surveys).map_err(EvictError::Refused)?;
         Ok(planned.map(|eviction| {
             let wait = surveys.iter().map(|survey| survey.wait_for(&eviction.lost)).max().unwrap_or_default();
-            (eviction, wait)
+            PlannedEviction { eviction, meta, wait }
         }))
     }
 

@@ -10,6 +10,8 @@ use wire::ids::{GroupId, NodeId};
 
 /// A node counts as alive if something arrived from it within this time.
 const ALIVE_WITHIN: Duration = Duration::from_secs(2);
+/// How long the check of a new address may take. The node waits two seconds for the whole registration.
+const DIAL_WITHIN: Duration = Duration::from_millis(1500);
 
 impl Member {
     /// Answers a call of kind `META`. A removed node may only read meta, so its lease is never renewed (P29).
@@ -96,10 +98,11 @@ impl MemberState {
 
     async fn register(&self, row: NodeRow) -> Result<MetaResponse, MetaResponse> {
         let (node, meta) = (row.node, self.current_meta());
-        let needs_proof =
-            self.leads_meta() && !meta.removed.contains(&node) && controller::replaces_member(&meta, &row);
-        if needs_proof {
-            self.check_address(&row).await?;
+        let is_new_address = meta.node(node).is_none_or(|known| known.listen != row.listen);
+        let needs_check = is_new_address && self.leads_meta() && !meta.removed.contains(&node);
+        let needs_proof = needs_check && controller::replaces_member(&meta, &row);
+        if needs_check {
+            self.check_address(&row, needs_proof).await?;
         }
         let registered = self.update(move |meta| {
             let may_register = needs_proof || !controller::replaces_member(meta, &row);
@@ -116,13 +119,17 @@ impl MemberState {
         })
     }
 
-    /// Fails unless the node's address leads to that node. A removal cannot be undone, so an equal address is not enough.
-    async fn check_address(&self, NodeRow { node, listen, .. }: &NodeRow) -> Result<(), MetaResponse> {
-        match self.network.node_at(listen).await {
+    /// Fails if a node's new address leads to another node, under whatever name. A removal cannot be undone, so a node
+    /// that would replace a member `needs_proof` that the address leads to itself.
+    async fn check_address(&self, row: &NodeRow, needs_proof: bool) -> Result<(), MetaResponse> {
+        let NodeRow { node, listen, .. } = row;
+        let found = tokio::time::timeout(DIAL_WITHIN, self.network.node_at(listen)).await;
+        match found.unwrap_or_else(|_| Err("no connection in time".into())) {
             Ok(found) if found == *node => Ok(()),
             Ok(found) => Err(MetaResponse::Refused(format!(
                 "{found} is running at {listen}: give this node an address of its own with --advertise"
             ))),
+            Err(_) if !needs_proof => Ok(()),
             Err(why) => Err(MetaResponse::NotYet(format!(
                 "this node advertises a member's address, {listen}, and the meta leader cannot reach it there: {why}"
             ))),

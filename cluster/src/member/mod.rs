@@ -18,7 +18,7 @@ mod replicas;
 mod secrets;
 mod shutdown;
 
-pub use eviction::EvictError;
+pub use eviction::{EvictError, PlannedEviction};
 
 use crate::consensus::{GroupView, Input};
 use crate::exclusions::Exclusions;
@@ -36,6 +36,7 @@ use std::io;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use storage::data_dir::location::Provenance;
 use storage::replica::ReplicaStore;
 use storage::state::Engine;
 use tokio::sync::{oneshot, watch};
@@ -71,7 +72,7 @@ pub struct MemberParts {
     /// lost.
     pub floor: ReplicaId,
     /// Whether the data directory is a copy (P44).
-    pub is_copy: bool,
+    pub provenance: Provenance,
     pub engine: Arc<dyn Engine>,
     /// The token that callers present to any node of the cluster. It is sent to nodes that join.
     pub token: String,
@@ -165,7 +166,7 @@ impl Member {
             transfers: Mutex::default(),
             registered,
             first_new_replica: OnceLock::new(),
-            may_be_clone: parts.is_copy.into(),
+            may_be_clone: (parts.provenance == Provenance::Copy).into(),
             parts,
         };
         // If this node needs a lease, consensus is suspended here, before the caller connects it to the network.

@@ -51,8 +51,8 @@ impl Meta {
             return format!("the cluster is about to migrate its data from {}", self.active);
         }
         format!(
-            "the upgrade waits for {} to start with the new release; remove a node that is lost with `commons remove \
-             --force`",
+            "the upgrade waits for {} to join it, which needs every node to run the new release. If a node is lost or \
+             damaged, see `commons docs upgrade`",
             nodes.join(", ")
         )
     }

@@ -8,6 +8,7 @@ pub mod desired_state;
 pub mod differences;
 pub mod eviction;
 mod key;
+pub mod layouts;
 mod lease;
 mod migration;
 pub mod planning;
@@ -127,6 +128,8 @@ pub struct Meta {
     pub secret_sources: BTreeSet<NodeId>,
     /// The migration of the stored data to the active format, until it has ended.
     pub migration: Option<MigrationProgress>,
+    /// The layouts of a cluster that can grow. Any other cluster serves from all its groups.
+    pub layouts: Option<layouts::Layouts>,
 }
 
 impl std::fmt::Debug for Meta {
@@ -170,6 +173,7 @@ impl Meta {
             differences: BTreeMap::new(),
             secret_sources: BTreeSet::new(),
             migration: None,
+            layouts: None,
         }
     }
 

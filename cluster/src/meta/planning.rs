@@ -13,12 +13,13 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// Returns the nodes that should hold each group.
 pub fn target(meta: &Meta) -> Plan {
-    let groups: Vec<GroupId> = meta.topology.all().collect();
     let factor = usize::from(meta.topology.replication);
-    let held: Plan = groups.iter().map(|group| (*group, holders(meta, *group))).collect();
+    let held: Plan = meta.topology.all().map(|group| (group, holders(meta, group))).collect();
     // Any replicas beyond the oldest are still being copied, so cancelling them costs least.
     let oldest = held.iter().map(|(group, nodes)| (*group, nodes.iter().copied().take(factor).collect()));
-    let planned = place(&node_specs(meta), &groups, factor, &oldest.collect());
+    let (nodes, oldest) = (node_specs(meta), oldest.collect());
+    let planned: Plan =
+        meta.balanced_groups().iter().flat_map(|groups| place(&nodes, groups, factor, &oldest)).collect();
     if !is_degraded(meta) {
         return planned;
     }

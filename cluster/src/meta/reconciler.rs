@@ -44,9 +44,11 @@ pub fn next(view: &GroupView, placed: &[Placement], factor: u8, wanted: Option<R
     }
     let is_placed =
         |replica: &ReplicaId| placed.iter().any(|p| p.replica == *replica && p.stage == ReplicaStage::Active);
-    let mut all = placed.iter().filter(|p| p.stage == ReplicaStage::Active).map(|p| p.replica);
-    if let Some(missing) = all.find(|replica| !view.conf.contains(*replica)) {
-        return Some(MembershipAction::Change(Change::AddLearner(missing)));
+    // A node creates a replica only once its former one is gone. A copy of a directory waits for every member (P44), so a
+    // learner that cannot exist yet would keep the copy from the quorum that removes the former replica.
+    let has_member = |node: NodeId| placed.iter().any(|p| p.node == node && view.conf.contains(p.replica));
+    if let Some(missing) = placed.iter().find(|p| p.stage == ReplicaStage::Active && !has_member(p.node)) {
+        return Some(MembershipAction::Change(Change::AddLearner(missing.replica)));
     }
     if let Some(gone) = view.conf.learners.iter().find(|replica| !is_placed(replica)) {
         return Some(MembershipAction::Change(Change::Remove(*gone)));
@@ -190,6 +192,15 @@ mod tests {
         let mut view = view(1, &[1, 2, 3], &[4], &[2, 3]);
         view.peers[2].active = false;
         assert_eq!(next(&view, &placed(&[1, 2, 4], &[3]), None), change(Change::Remove(ReplicaId(3))));
+    }
+
+    #[test]
+    fn a_replica_becomes_a_learner_only_after_the_former_one_on_its_node_has_left() {
+        let (r, mut rows) = (ReplicaId, placed(&[1, 2, 4], &[3]));
+        rows[2].node = NodeId(3);
+        assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2, 3]), &rows, None), change(Change::Remove(r(3))));
+        assert_eq!(next(&view(1, &[1, 2], &[3], &[2, 3]), &rows, None), change(Change::Remove(r(3))));
+        assert_eq!(next(&view(1, &[1, 2], &[], &[2]), &rows, None), change(Change::AddLearner(r(4))));
     }
 
     #[test]

@@ -153,7 +153,7 @@ mod tests {
         let by_record = |meta: &Meta| tolerated_failures(meta, |_| None, |_, _| true);
         let by_membership = |meta: &Meta| tolerated_failures(meta, |group| Some(all_placed(meta, group)), |_, _| true);
         assert_eq!((by_record(&meta), by_membership(&meta)), (1, 1));
-        let owners = meta.topology.owners();
+        let owners = meta.topology.data_groups();
         promote(&mut meta, owners);
         assert_eq!(by_record(&meta), 1, "the meta group has only three voters");
         promote(&mut meta, [GroupId::META].into_iter());

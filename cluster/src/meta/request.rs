@@ -115,12 +115,8 @@ impl MetaResponse {
         if format >= Format::V6 { MetaResponse::Removed } else { MetaResponse::Refused(desired_state::removed(node)) }
     }
 
-    /// Returns the response that carries a survey, in the form that the survey's meta allows.
+    /// Returns the response that carries a survey.
     pub fn survey(survey: Survey) -> MetaResponse {
-        // Gate: details of surveys.
-        if survey.meta.active < Format::V8 {
-            return MetaResponse::Survey(Box::new(survey));
-        }
         let details = survey.holdings.iter().map(|holding| holding.details.clone()).collect();
         MetaResponse::DetailedSurvey(Box::new(survey), details)
     }

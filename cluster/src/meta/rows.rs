@@ -37,8 +37,9 @@ const DIFFERENCES: &str = "differences";
 const LEASES: &str = "leases";
 /// Format 7 introduced this row too.
 const SECRET_SOURCES: &str = "secret_sources";
-/// Format 8 introduced this row.
+/// Format 8 introduced this row and the next.
 const MIGRATION: &str = "migration";
+const LAYOUTS: &str = "layouts";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -67,6 +68,7 @@ impl Meta {
             differences,
             secret_sources,
             migration,
+            layouts,
         } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
@@ -112,6 +114,9 @@ impl Meta {
         if let Some(migration) = migration {
             rows.insert(MIGRATION.into(), row(migration)?);
         }
+        if let Some(layouts) = layouts {
+            rows.insert(LAYOUTS.into(), row(layouts)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -136,6 +141,7 @@ impl Meta {
                 DIFFERENCES,
                 SECRET_SOURCES,
                 MIGRATION,
+                LAYOUTS,
             ]
             .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
@@ -169,6 +175,7 @@ impl Meta {
             differences: get(rows, DIFFERENCES)?.unwrap_or_default(),
             secret_sources: get(rows, SECRET_SOURCES)?.unwrap_or_default(),
             migration: get(rows, MIGRATION)?,
+            layouts: get(rows, LAYOUTS)?,
         })
     }
 }
@@ -244,6 +251,7 @@ mod tests {
         meta.differences.insert(rebuild.into, crate::meta::differences::Difference::Minority);
         meta.secret_sources.insert(NodeId(1));
         meta.migration = Some(crate::meta::MigrationProgress { from: Format::V7, ..Default::default() });
+        meta.layouts = Some(crate::meta::layouts::Layouts::new(vec![1, 2]));
         meta
     }
 

@@ -2,10 +2,9 @@
 
 use super::eviction::Voters;
 use super::rows::Rows;
-use super::{Meta, MetaError, WRITER, caught_up, key, put, read, send_reply};
+use super::{Meta, MetaError, WRITER, caught_up, key, put, read};
 use crate::entry::{Entry, Fence};
-use crate::group::{Group, Settled};
-use futures::channel::oneshot;
+use crate::group::{Group, Settled, commit};
 use storage::replica::ReplicaStore;
 use storage::state::Op;
 use wire::ids::Term;
@@ -78,12 +77,8 @@ impl FencedWriter<'_> {
     }
 
     pub(super) async fn write(&self, n: u64, ops: Vec<Op>) -> Result<(), MetaError> {
-        let (done, settled) = oneshot::channel();
         let fence = Fence { writer: WRITER.into(), epoch: self.epoch, n };
-        // The reply is awaited below, so it can be lost only if the node is shutting down.
-        let done = Box::new(move |how| send_reply(done, how));
-        self.group.propose(self.term, Entry { fence, now_ns: self.now_ns, ops }, done);
-        match settled.await.unwrap_or(Settled::Unknown) {
+        match commit(self.group, self.term, Entry { fence, now_ns: self.now_ns, ops }).await {
             Settled::Applied => Ok(()),
             how => Err(MetaError::Settled(how)),
         }

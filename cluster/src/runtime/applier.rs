@@ -2,8 +2,9 @@
 //! Between rounds, the applier also opens and destroys replicas and installs snapshots.
 
 use super::fence::Fences;
+use super::phase::{self, Phase};
 use super::receive::Received;
-use super::{Fatal, ReplicaCell};
+use super::{Changes, Fatal, ReplicaCell};
 use crate::consensus::{Committed, Conf, EntryPayload, Generation, Input};
 use crate::entry::Entry;
 use crate::group::{Done, Settled};
@@ -55,6 +56,8 @@ pub struct Applier {
 pub(super) struct ReplicaApplier {
     store: ReplicaStore,
     fences: Fences,
+    /// The phase after the last entry, once it has been read. A group without one counts as serving.
+    phase: Option<Phase>,
 }
 
 /// One round of applying: the batch for the engine, and the callers to notify once it is written.
@@ -63,8 +66,8 @@ struct ApplyRound {
     round: Round,
     settled: Vec<(Done, Settled)>,
     reached: BTreeMap<GroupId, Index>,
-    /// The changed keys of the groups that are being watched.
-    changed: BTreeMap<GroupId, Option<Vec<Bytes>>>,
+    /// The changes of the groups that are being watched.
+    changed: BTreeMap<GroupId, Option<Changes>>,
 }
 
 impl Applier {
@@ -91,7 +94,7 @@ impl Applier {
                     let is_watched = slot.is_some_and(|slot| slot.is_watched());
                     for (committed, done) in entries {
                         let marker = marker_id(&committed);
-                        let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Vec::new));
+                        let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Changes::default));
                         pending.reached.insert(group, committed.index);
                         let how = replica_applier.apply(group, committed, &mut pending.round, changed.as_mut())?;
                         pending.settled.extend(done.map(|done| (done, how)));
@@ -125,9 +128,9 @@ impl Applier {
                     return Err(Fatal::NotStaged(group));
                 }
                 replica_applier.store.flip(&staged)?;
-                // The writers' fencing state is stored in ordinary rows, which the snapshot has replaced, so the cached
-                // state is stale.
-                replica_applier.fences = Fences::default();
+                // The writers' fencing state and the phase are stored in ordinary rows, which the snapshot has replaced,
+                // so the cached state is stale.
+                *replica_applier = ReplicaApplier::new(replica_applier.store.clone());
                 if let Some(slot) = self.slots.get(&group) {
                     slot.changed(None);
                 }
@@ -176,9 +179,9 @@ fn drop_staged(store: &ReplicaStore, staged: storage::replica::Staged) {
 impl ApplyRound {
     fn write(self, slots: &BTreeMap<GroupId, Arc<ReplicaCell>>, inputs: &mut Vec<Input>) -> Result<(), Fatal> {
         self.round.write()?;
-        for (group, keys) in &self.changed {
+        for (group, changes) in &self.changed {
             if let Some(slot) = slots.get(group) {
-                slot.changed(keys.as_deref());
+                slot.changed(changes.as_ref());
             }
         }
         for (done, how) in self.settled {
@@ -191,27 +194,44 @@ impl ApplyRound {
 
 impl ReplicaApplier {
     pub(super) fn new(store: ReplicaStore) -> ReplicaApplier {
-        ReplicaApplier { store, fences: Fences::default() }
+        ReplicaApplier { store, fences: Fences::default(), phase: None }
     }
 
-    /// Adds an entry to the round. The keys that it changes are appended to `changed`, if that is given.
+    /// Returns the write that advances the mark of the entry's writer, or `None` if the group's phase (P45) or the
+    /// entry's fencing token (P1) forbids the entry.
+    fn admit(&mut self, group: GroupId, entry: &Entry) -> Result<Option<Op>, Fatal> {
+        let current = match self.phase {
+            Some(phase) => phase,
+            None => *self.phase.insert(self.store.view(Phase::of)?.unwrap_or(Phase::Serving)),
+        };
+        if !current.admits(&entry.fence.writer) {
+            return Ok(None);
+        }
+        let mark = self.fences.admit(group, &self.store, entry)?;
+        if mark.is_some() && entry.fence.writer == phase::WRITER {
+            self.phase = Phase::set_by(&entry.ops)?.or(self.phase);
+        }
+        Ok(mark)
+    }
+
+    /// Adds an entry to the round. Its changes are added to `changed`, if that is given.
     pub(super) fn apply(
         &mut self,
         group: GroupId,
         committed: Committed,
         round: &mut Round,
-        changed: Option<&mut Vec<Bytes>>,
+        changed: Option<&mut Changes>,
     ) -> Result<Settled, Fatal> {
         let (conf_state, ops, how) = match committed.what {
             EntryPayload::Nothing => (None, vec![], Settled::Applied),
             EntryPayload::Members(conf) => (Some(encode_members(group, &conf)), vec![], Settled::Applied),
             EntryPayload::Entry(bytes) => {
                 let entry = Entry::decode(bytes)?;
-                match self.fences.admit(group, &self.store, &entry)? {
+                match self.admit(group, &entry)? {
                     // The writer's fencing state (`mark`) is updated in the same batch as the entry's own writes.
                     Some(mark) => {
                         if let Some(changed) = changed {
-                            changed.extend(entry.ops.iter().map(touched));
+                            entry.ops.iter().for_each(|op| changed.add(op));
                         }
                         (None, entry.ops.into_iter().chain([mark]).collect(), Settled::Applied)
                     }
@@ -228,13 +248,6 @@ fn marker_id(committed: &Committed) -> Option<u64> {
     match &committed.what {
         EntryPayload::Entry(bytes) => Entry::marker_id(bytes),
         EntryPayload::Nothing | EntryPayload::Members(_) => None,
-    }
-}
-
-/// Returns the key that an operation changes, or the first key of its range.
-fn touched(op: &Op) -> Bytes {
-    match op {
-        Op::Put { key, .. } | Op::Delete { key } | Op::DeleteRange { from: key, .. } => key.clone(),
     }
 }
 

@@ -77,7 +77,7 @@ pub fn marks_in(rows: &Rows<'_>) -> Result<Vec<(String, Mark)>, Error> {
     named.map(|(writer, bytes)| decode(&writer, bytes).map(|mark| (writer, mark))).collect()
 }
 
-fn decode(writer: &str, mut bytes: Bytes) -> Result<Mark, Error> {
+pub(super) fn decode(writer: &str, mut bytes: Bytes) -> Result<Mark, Error> {
     if bytes.len() != 24 {
         return Err(Error::Malformed { what: format!("the mark of writer {writer}"), why: "it is not 24 bytes long" });
     }

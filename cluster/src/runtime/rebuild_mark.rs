@@ -7,7 +7,7 @@ use storage::replica::{Error, ReplicaStore};
 
 /// A group's latest rebuild is recorded in the fencing mark of this writer. The mark's epoch is the rebuild's number,
 /// and its `n` is the rebuild's first log index.
-pub(super) const WRITER: &str = "~rebuild";
+pub const WRITER: &str = "~rebuild";
 
 /// Whether the replica is a complete rebuild that has applied nothing since. Such a replica may have no log yet.
 pub(super) fn is_unused(store: &ReplicaStore) -> Result<bool, Error> {

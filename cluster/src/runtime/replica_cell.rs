@@ -2,9 +2,11 @@
 //! node runs, so readers keep the cell instead of the replica.
 
 use bytes::Bytes;
+use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
 use storage::replica::ReplicaStore;
+use storage::state::Op;
 use wire::ids::ReplicaId;
 
 type OnMarker = Box<dyn Fn(u64, &ReplicaStore) + Send + Sync>;
@@ -20,10 +22,27 @@ pub struct ReplicaCell {
     on_marker: OnceLock<OnMarker>,
 }
 
+/// What some consecutive entries have changed.
+#[derive(Default)]
+pub struct Changes {
+    /// The keys of the changed rows, and the first key of each deleted range.
+    pub keys: Vec<Bytes>,
+    pub deleted_ranges: Vec<Range<Bytes>>,
+}
+
+impl Changes {
+    pub fn add(&mut self, op: &Op) {
+        let (Op::Put { key, .. } | Op::Delete { key } | Op::DeleteRange { from: key, .. }) = op;
+        self.keys.push(key.clone());
+        if let Op::DeleteRange { from, to } = op {
+            self.deleted_ranges.push(from.clone()..to.clone());
+        }
+    }
+}
+
 /// A listener that is notified of changes to a group's local rows, once the changes can be read.
 pub trait ChangeListener: Send + Sync {
-    /// The rows with these keys, or ranges that start at them, have changed.
-    fn changed(&self, keys: &[Bytes]);
+    fn changed(&self, changes: &Changes);
     /// Any row may have changed.
     fn all_changed(&self);
 }
@@ -83,13 +102,13 @@ impl ReplicaCell {
     }
 
     /// Notifies the listeners. `None` means that the keys are unknown, because they were not collected.
-    pub(super) fn changed(&self, keys: Option<&[Bytes]>) {
+    pub(super) fn changed(&self, changes: Option<&Changes>) {
         if !self.is_watched() {
             return;
         }
         for listener in self.listeners.read().unwrap_or_else(PoisonError::into_inner).iter().filter_map(Weak::upgrade) {
-            match keys {
-                Some(keys) => listener.changed(keys),
+            match changes {
+                Some(changes) => listener.changed(changes),
                 None => listener.all_changed(),
             }
         }

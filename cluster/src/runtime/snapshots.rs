@@ -78,6 +78,13 @@ impl SnapshotsState {
         self.newest.insert(peer, self.transfers);
         self.transfers
     }
+
+    /// Ends the transfer with this number, if it is still waiting for its snapshot.
+    fn cancel(&mut self, peer: Peer, number: u64) {
+        if self.awaiting_data.get(&peer).is_some_and(|(of, _)| *of == number) {
+            self.awaiting_data.remove(&peer);
+        }
+    }
 }
 
 impl Snapshots {
@@ -95,11 +102,8 @@ impl Snapshots {
             SnapshotJob::Stream { group, to, snapshot, message } => self.stream(group, to, snapshot, message),
             SnapshotJob::Release { snapshot } => {
                 let mut shared = self.lock();
-                // Cancel the queued transfer that was waiting for this snapshot.
-                if let Some(HeldSnapshot { by: (peer, queued), .. }) = shared.held.remove(&snapshot)
-                    && shared.awaiting_data.get(&peer).is_some_and(|(of, _)| *of == queued)
-                {
-                    shared.awaiting_data.remove(&peer);
+                if let Some(HeldSnapshot { by: (peer, queued), .. }) = shared.held.remove(&snapshot) {
+                    shared.cancel(peer, queued);
                 }
             }
         }
@@ -155,9 +159,7 @@ impl Snapshots {
             let this = self.clone();
             Box::new(move |ok| {
                 let mut shared = this.lock();
-                if shared.awaiting_data.get(&(group, to)).is_some_and(|(of, _)| *of == number) {
-                    shared.awaiting_data.remove(&(group, to));
-                }
+                shared.cancel((group, to), number);
                 let counts = shared.newest.get(&(group, to)) == Some(&number);
                 if counts {
                     shared.newest.remove(&(group, to));
@@ -179,7 +181,9 @@ impl Snapshots {
     }
 
     fn build(&self, group: GroupId, to: ReplicaId, queued: u64) {
-        let Some(store) = self.slots.get(&group).and_then(|slot| slot.get()) else { return };
+        let Some(store) = self.slots.get(&group).and_then(|slot| slot.get()) else {
+            return self.lock().cancel((group, to), queued);
+        };
         let this = self.clone();
         let hold = move || {
             let bytes = store.bytes();

@@ -82,8 +82,8 @@ pub enum Command {
     Status,
     /// List the nodes and their states
     Nodes,
-    /// List the Raft groups with their leaders and replicas
-    Groups,
+    /// List the Raft groups, or spread the data over more of them
+    Groups(crate::operate::groups::GroupsArgs),
     /// Show which replicas would move if nodes were added or removed
     Plan(PlanArgs),
     /// List the replicas that are moving, and what they are waiting for

@@ -115,7 +115,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Config(verb) => on_runtime(settings::run(&target, verb, format)),
         Command::Status => on_runtime(status::run(&target, format)),
         Command::Nodes => on_runtime(operate::nodes(&target, format)),
-        Command::Groups => on_runtime(operate::groups(&target, format)),
+        Command::Groups(asked) => on_runtime(operate::groups::run(&target, &asked, format)),
         Command::Plan(asked) => on_runtime(operate::plan(&target, &asked, format)),
         Command::Moves => on_runtime(operate::moves(&target, format)),
         Command::Drain(asked) => on_runtime(operate::drain(&target, &asked, format)),

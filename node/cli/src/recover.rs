@@ -46,7 +46,7 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
 
 /// Describes what the recovery would do, and what may be lost.
 fn prospect(plan: &Plan) -> String {
-    let groups: Vec<GroupId> = plan.meta.topology.all().collect();
+    let groups: Vec<GroupId> = [GroupId::META].into_iter().chain(plan.meta.layout().groups()).collect();
     let lost: Vec<GroupId> = groups.iter().copied().filter(|group| plan.of(*group).is_none()).collect();
     let undecided: u64 = plan.survivors.iter().map(SurvivingReplica::undecided).sum();
     let (me, cluster, next) = (plan.me.node, plan.me.cluster, plan.meta.topology.next_node);

@@ -5,6 +5,7 @@ use super::args::{Dev, Start};
 use super::{logs, node_config, signals};
 use crate::dev;
 use cluster::meta::Services;
+use cluster::meta::layouts::AUTO;
 use cluster::trust::file as secrets;
 use node_command::connect::ConnectArgs;
 use node_command::failure::Failure;
@@ -19,8 +20,7 @@ use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The defaults of `--groups` and `--replication`.
-const GROUPS: u16 = 16;
+/// The default of `--replication`.
 const REPLICATION: u8 = 3;
 
 /// The flags with which RocksDB is compiled on macOS. `cargo install` ignores those in `.cargo/config.toml`.
@@ -61,7 +61,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             advertise: start.advertise,
             public_url: start.public_url,
             tls: start.tls_cert.zip(start.tls_key).map(|(cert, key)| tls::Files { cert, key }),
-            groups: start.groups.unwrap_or(GROUPS),
+            groups: start.groups.unwrap_or(AUTO),
             replication: start.replication.unwrap_or(REPLICATION),
             observe: *start.observe,
             mcp: start.mcp,

@@ -16,15 +16,23 @@ pub async fn run(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
 fn text(status: &Value) -> String {
     let said = |name: &str| plain(&status[name]);
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
-    let led = list("groups").iter().filter(|group| !group["leader"].is_null()).count();
+    let in_use = || list("groups").iter().filter(|group| group["id"] == 0 || group["serves"] != false);
+    let led = in_use().filter(|group| !group["leader"].is_null()).count();
     let free_mib = status["disk"]["free_bytes"].as_u64().unwrap_or(0) >> 20;
     let mut facts = vec![
         ("cluster", format!("{}, format {}", said("cluster_id"), said("format"))),
         ("this node", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
-        ("groups", format!("{}, of which {led} have a known leader", list("groups").len())),
+        ("groups", format!("{}, of which {led} have a known leader", in_use().count())),
         ("can lose", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
         ("replicas", format!("up to {} of each group", said("replication"))),
     ];
+    let regrouping = &status["regrouping"];
+    if !regrouping.is_null() {
+        let [from, to, percent, waits_for] =
+            ["from", "to", "percent", "waits_for"].map(|name| plain(&regrouping[name]));
+        let wait = if regrouping["waits_for"] == "" { String::new() } else { format!("; it waits for {waits_for}") };
+        facts.push(("regrouping", format!("from {from} to {to} groups, about {percent} % copied{wait}")));
+    }
     let migration = &status["migration"];
     if !migration.is_null() {
         let [from, step, done] = ["from", "step", "done"].map(|name| plain(&migration[name]));

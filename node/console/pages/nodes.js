@@ -16,7 +16,7 @@ const DUTIES = {
 export function nodes({ signal }) {
   const view = live(signal, 1000, async (signal) => {
     const [{ nodes }, { moves }, { groups }] = await Promise.all(["Nodes", "Moves", "Groups"].map((name) => call(`_/${name}`, {}, signal)));
-    return [card("Members", members(nodes)), card("Moves", moving(moves)), card("Groups", replicas(groups, nodes))];
+    return [card("Members", members(nodes)), card("Moves", moving(moves)), card("Groups", replicas(groups.filter((group) => !group.idle), nodes))];
   });
   return [heading("Nodes", "The cluster’s nodes, the replicas that are moving between them, and the Raft groups."), view];
 }

@@ -24,6 +24,8 @@ export function overview({ signal }) {
 
 const finding = ({ severity, what, mend }) => notice(severity === "error" ? "bad" : "warn", what, mend);
 
+const groupsInUse = (status) => status.groups.filter((group) => group.id === 0 || group.serves);
+
 function health(status, node) {
   if (node.state === "dead") return { text: "Down", tone: "bad" };
   if (node.state === "unreachable") return { text: "Unreachable", tone: "bad" };
@@ -50,7 +52,8 @@ function cluster(status) {
 }
 
 function figures(status) {
-  const { nodes, groups, disk, tolerates_failures: spare } = status;
+  const { nodes, disk, tolerates_failures: spare } = status;
+  const groups = groupsInUse(status);
   const missing = nodes.filter((node) => !health(status, node).up).map((node) => node.id);
   // A node has first-hand knowledge of the leaders only for groups that it holds.
   const held = groups.filter((group) => group.nodes.includes(status.node));
@@ -87,10 +90,11 @@ function nodeTile(status, node) {
   const { text, tone, up } = health(status, node);
   const role = (group) => (up && group.leader === node.id ? "leader" : group.nodes.includes(node.id) ? "follower" : "absent");
   const cell = (group) => h(`span.${role(group)}`, { title: `${groupName(group.id)}: ${role(group)}` }, group.id || "M");
-  const leads = status.groups.filter((group) => role(group) === "leader").map((group) => groupName(group.id));
+  const groups = groupsInUse(status);
+  const leads = groups.filter((group) => role(group) === "leader").map((group) => groupName(group.id));
   return h(`li.${up ? "" : "down"}`, { "data-key": nodeName(node.id) },
     h("div.row", h("h3", nodeName(node.id)), h("span.muted.grow", node.listen), badge(text, tone)),
-    h("div.cells", { role: "img", "aria-label": `Leads ${leads.join(", ") || "nothing"}` }, status.groups.map(cell)),
+    h("div.cells", { role: "img", "aria-label": `Leads ${leads.join(", ") || "nothing"}` }, groups.map(cell)),
     h("small", [`Leads ${plural(leads.length, "group")}`, plural(node.replicas, "replica"), node.zone, node.id === status.node && "this node"].filter(Boolean).join(" · ")),
   );
 }

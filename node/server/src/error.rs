@@ -2,7 +2,7 @@
 
 use crate::assembly::AssemblyError;
 use crate::bootstrap::cached_meta::CachedMetaError;
-use crate::bootstrap::{formation, join, old_peers, restored_copies};
+use crate::bootstrap::{formation, join, restored_copies};
 use cluster::gossip;
 use cluster::trust::file as secrets;
 use std::net::SocketAddr;
@@ -49,8 +49,11 @@ pub enum StartError {
          and join with an empty directory as a new node"
     )]
     Twin { node: NodeId, elsewhere: String },
-    #[error(transparent)]
-    Upgrade(#[from] old_peers::Refusal),
+    #[error(
+        "the node at {0} still runs an earlier release, and this upgrade does not roll. Stop all nodes, and only then \
+         start each with the new release. Nothing was changed, so the earlier release can still use this directory"
+    )]
+    OldPeer(String),
     #[error("{0}")]
     Tls(String),
     #[error("gossip: {0}")]

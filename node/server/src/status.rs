@@ -12,6 +12,7 @@ use cluster::runtime::{DiskLevel, GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
 use cluster::transport::Network;
+use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -79,7 +80,9 @@ impl Status for NodeStatus {
         let leaders = self.leaders(&meta);
         let (room, full) = (self.member.room(), self.member.room().full_nodes());
         let nodes = meta.nodes.iter().map(|row| {
-            let replicas = meta.topology.placed.iter().filter(|placed| placed.node == row.node).count();
+            let replicas = meta.topology.placed.iter().filter(|placed| placed.node == row.node);
+            let replicas = replicas.filter(|placed| meta.may_have_rows(placed.group)).count();
+            let led = leaders.iter().filter(|(group, node)| **node == row.node && meta.may_have_rows(**group)).count();
             let ready = if row.node == self.node { Some(self.ready().is_ok()) } else { health.is_ready(row.node) };
             let links: Vec<u64> = health.network.broken_links.keys().filter(|link| link.0 == row.node).map(|link| link.1.0).collect();
             json!({
@@ -90,7 +93,7 @@ impl Status for NodeStatus {
                 "incarnation": row.incarnation.0, "version": row.version, "zone": row.zone,
                 "formats": { "oldest": row.formats.oldest, "newest": row.formats.newest },
                 "clock_offset_ms": self.member.clock_offset_ms(row.node), "weight": row.weight, "services": services(&row.services),
-                "groups_led": leaders.values().filter(|node| **node == row.node).count(), "replicas": replicas,
+                "groups_led": led, "replicas": replicas,
             })
         });
         let nodes: Vec<_> = nodes.collect();
@@ -105,6 +108,7 @@ impl Status for NodeStatus {
             "version": VERSION,
             "format": meta.active,
             "migration": meta.migration,
+            "regrouping": regrouping_progress(&meta),
             "node": self.node.0,
             "topology_version": meta.topology.version,
             "nodes": nodes,
@@ -175,6 +179,12 @@ impl Status for NodeStatus {
             let alive = self.alive(&meta);
             let missing = meta.nodes.iter().filter(|row| !alive.contains(&row.node));
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
+            if missing.is_empty() {
+                let advice = "see this node's log, and restart the node if its data directory is a copy";
+                return Err(format!(
+                    "no quorum: the other nodes run, but this one has no connection to them; {advice}"
+                ));
+            }
             return Err(format!(
                 "no quorum: no contact with {}; start them, or repair the network",
                 missing.join(", ")
@@ -276,6 +286,7 @@ impl NodeStatus {
         let placed = meta.topology.of(group).filter(|placed| !departing.contains(&placed.replica));
         json!({
             "id": group.0,
+            "serves": meta.layout().contains(group),
             "leader": leaders.get(&group).map(|node| node.0),
             // This is set only for groups that this node leads. No other node may report the same term.
             "leads_in_term": self.handles.get(&group).and_then(|handle| handle.leading()).map(|term| term.0),
@@ -319,6 +330,7 @@ impl NodeStatus {
     fn advice_on_nodes(&self, meta: &Meta, alive: &[NodeId], health: &Health) -> Option<String> {
         let dead = meta.nodes.iter().filter(|row| state(row.node, alive, &health.network) == "dead");
         let dead: Vec<_> = dead.map(|row| row.node.to_string()).collect();
+        let (are, them) = if dead.len() == 1 { ("is", "it") } else { ("are", "them") };
         let full = self.member.room().full_nodes();
         if !full.is_empty() {
             let full: Vec<_> = full.iter().map(|node| node.to_string()).collect();
@@ -329,9 +341,27 @@ impl NodeStatus {
         }
         match (meta.nodes.len(), dead.is_empty(), self.tolerates(meta, alive, health)) {
             (1 | 2, true, _) => Some("tolerates 0 failures; add one node with --join".into()),
-            (_, false, 0) => Some(format!("tolerates 0 failures: {} is down; start it", dead.join(", "))),
-            (_, false, _) => Some(format!("{} is down", dead.join(", "))),
+            (_, false, 0) => Some(format!("tolerates 0 failures: {} {are} down; start {them}", dead.join(", "))),
+            (_, false, _) => Some(format!("{} {are} down", dead.join(", "))),
             _ => None,
         }
     }
+}
+
+/// A regrouping, as `GET /status` shows it.
+#[derive(Serialize)]
+pub struct RegroupingProgress {
+    /// The number of groups before and after it.
+    pub from: u16,
+    pub to: u16,
+    pub percent: u8,
+    pub waits_for: String,
+    /// What an operator can do about that. It is empty if the wait ends by itself.
+    pub remedy: String,
+}
+
+pub fn regrouping_progress(meta: &Meta) -> Option<RegroupingProgress> {
+    let ((old, new), regrouping) = (meta.layouts.as_ref()?.moving()?, meta.regrouping()?);
+    let (waits_for, remedy) = regrouping.waits_for.clone().map(|wait| (wait.what, wait.remedy)).unwrap_or_default();
+    Some(RegroupingProgress { from: old.count(), to: new.count(), percent: regrouping.percent, waits_for, remedy })
 }

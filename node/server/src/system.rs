@@ -37,6 +37,7 @@ use actors::system::migration::{
 };
 use actors::system::outcome::OutcomeRequest;
 use actors::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use actors::system::regroup::SpreadGroupsRequest;
 use actors::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
 use actors::system::tree::TreeRequest;
 use backup::api::{
@@ -84,7 +85,7 @@ table! { |node, call, restore_steps|
     StoredRequest, ExportRequest[first_export], ImportRequest[first_import],
     ExportRepliesRequest[first_replies], ForgetRepliesRequest, ImportTimersRequest,
     ParkedRequest, RetryParkedRequest[whole], DropParkedRequest[whole],
-    LossesRequest, AcknowledgeLossesRequest[whole],
+    LossesRequest, AcknowledgeLossesRequest[whole], SpreadGroupsRequest[whole],
     MigrateAccountRequest[first_migration], UpgradeReportRequest, DismissUpgradeReportRequest[whole],
     ReviewUpgradeRequest
         => node.router.call(call).await;

@@ -135,7 +135,7 @@ impl World {
             let (reply, replied) = tokio::sync::oneshot::channel();
             let (reply, disk_full) = (ReplyTo::new(reply), None);
             let command = Command { account, entity, endpoint, run, request_id, body, deadline, disk_full, reply };
-            world.on_shard(address, |shard, rows, now, seed| shard.run([command].into(), vec![], rows, now, seed));
+            world.on_shard(address, |shard, rows, now, seed| shard.run([command], vec![], rows, now, seed));
             replied.await.ok()
         });
         self.survive(Fault::CrashInService, || format!("while it runs {id}")).await;

@@ -118,7 +118,8 @@ impl Shards {
         const READABLE: &str = "rows in memory can be read";
         let (address, rows) = ((service.name(), group), self.stored.groups.entry(group).or_default());
         let open = self.open.entry(address).or_insert_with(|| {
-            let mut shard = Shard::new(service.clone(), group, GROUPS, KEY, PUBLIC_URL.into());
+            let mut shard =
+                Shard::new(service.clone(), group, cluster::layout::Layout::of(GROUPS), KEY, PUBLIC_URL.into());
             shard.set_format(Formats::KNOWN.newest);
             shard.open(Term(1), 1, now);
             shard.settled(1, 0, Settled::Applied, Some(&*rows)).expect(READABLE);

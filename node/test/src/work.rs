@@ -64,9 +64,7 @@ impl World {
         self.travel(|| format!("a message from {} to {}", from.0, to.service)).await;
         let Some((service, _)) = self.program.services.get_key_value(to.service.as_str()) else { return };
         let incoming = IncomingBatch { batch, disk_full: None, reply: Box::new(|ack| drop(acknowledge.send(ack))) };
-        self.on_shard((*service, to.group), |shard, rows, now, seed| {
-            shard.run([].into(), vec![incoming], rows, now, seed)
-        });
+        self.on_shard((*service, to.group), |shard, rows, now, seed| shard.run([], vec![incoming], rows, now, seed));
         let ack = ack.await.ok().flatten();
         self.hop().await;
         self.on_shard(from, |shard, _, _, _| {

@@ -19,7 +19,7 @@ const KEYS: u64 = 12;
 
 impl World {
     pub(super) fn start_clients(&mut self) {
-        for group in (0..=u64::from(self.plan.groups)).map(GroupId) {
+        for group in self.plan.client_groups() {
             for _ in 0..if group == GroupId::META { 1 } else { self.plan.clients } {
                 self.clients.push(Client { group, view: None, sent: 0, healed: (0, 0) });
                 let delay = self.rng.below(1_000_000);

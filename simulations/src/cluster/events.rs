@@ -81,6 +81,7 @@ pub enum Fault {
     Clock,
     Disk,
     Copy,
+    Spread,
 }
 
 /// A scheduled event.

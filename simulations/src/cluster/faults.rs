@@ -7,7 +7,7 @@ use cluster::meta::{DesiredState, Meta, controller, planning};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-const FAULTS: [Fault; 16] = [
+const FAULTS: [Fault; 17] = [
     Fault::Crash,
     Fault::Power,
     Fault::Pause,
@@ -24,6 +24,7 @@ const FAULTS: [Fault; 16] = [
     Fault::Clock,
     Fault::Disk,
     Fault::Copy,
+    Fault::Spread,
 ];
 
 impl World {
@@ -50,6 +51,7 @@ impl World {
             Fault::Clock => plan.clock_every_ms,
             Fault::Disk => plan.disk_every_ms,
             Fault::Copy => plan.copy_every_ms,
+            Fault::Spread => plan.spread_every_ms,
         };
         if every_ms > 0 {
             let delay = self.rng.between(every_ms * MS / 4, every_ms * MS * 7 / 4);
@@ -99,6 +101,7 @@ impl World {
             Fault::Clock => self.set_clock(machine),
             Fault::Disk => self.break_disk(machine, down)?,
             Fault::Copy => self.copy_or_restore(machine, down),
+            Fault::Spread => self.spread(),
         }
         Ok(())
     }

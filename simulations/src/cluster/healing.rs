@@ -24,6 +24,9 @@ pub const HEALING_MS: u64 = 10_000;
 /// The virtual time within which a node whose clock is off must detect that and give up its leaderships.
 pub const SKEW_DETECTION_MS: u64 = 6_000;
 
+/// The further virtual time within which a regrouping must end. It may pause for a minute after its failures.
+const REGROUPING_MS: u64 = 70_000;
+
 impl World {
     /// Stops the faults, waits for the cluster to recover, and runs the final checks.
     pub fn heal(&mut self) -> Result<(), String> {
@@ -50,7 +53,7 @@ impl World {
         }
         self.clients.iter_mut().for_each(|client| client.healed = (0, 0));
         let answered = |world: &World| {
-            let groups = (0..=u64::from(world.plan.groups)).map(GroupId);
+            let groups = world.plan.client_groups();
             let mut of = groups.map(|group| world.clients.iter().filter(move |client| client.group == group));
             of.all(|mut clients| clients.any(|client| client.healed.0 > 0 && client.healed.1 > 0))
         };
@@ -103,6 +106,9 @@ impl World {
         if self.has_slow_disk() {
             // A disk that was slow for long stays excluded until its probation has ended.
             self.run_until(self.now + PROBATION_MAX.as_micros() as u64, |world| world.unrest().is_none())?;
+        }
+        if self.newest_meta().is_some_and(|meta| meta.regrouping().is_some()) {
+            self.run_until(self.now + REGROUPING_MS * MS, |world| world.unrest().is_none())?;
         }
         match self.unrest() {
             None => self.check_rows_match_model(),
@@ -216,7 +222,10 @@ impl World {
                 return Some(format!("machine {number} has outdated cluster metadata"));
             }
         }
-        newest.topology.all().find_map(|group| self.why_group_not_converged(group))
+        if let Some(regrouping) = newest.regrouping() {
+            return Some(format!("a regrouping has not ended: {regrouping:?}"));
+        }
+        newest.topology.all().find_map(|group| self.why_group_not_converged(group).or_else(|| self.wrong_phase(group)))
     }
 
     fn why_group_not_converged(&self, group: GroupId) -> Option<String> {

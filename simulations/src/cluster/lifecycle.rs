@@ -64,8 +64,7 @@ impl World {
             (now, wall),
         );
         let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ host.lives << 32, Mutant::of_shards(plan.mutant));
-        let local_messages_max = crate::local_messages_max(plan.seed);
-        let tasks = self.runner.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
+        let tasks = self.runner.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, plan.seed));
         self.book.insert(node, machine);
         let host = &mut self.machines[machine];
         let life = life.map_err(|error: OpenFailure| format!("machine {machine} failed to restart: {error}"))?;

@@ -2,7 +2,7 @@
 //! reports their status and registers itself.
 
 use super::events::{Arrival, Event, Step};
-use super::mutants::Mutant;
+use super::mutants::{Mutant, RecoveryMutant};
 use super::world::{MS, World};
 use cluster::consensus::{GroupView, Input, Role};
 use cluster::group::Group;
@@ -210,7 +210,10 @@ impl World {
 
     /// Takes the next step that brings a group led by this node closer to its placement in meta.
     fn reconcile_group(&mut self, machine: usize, meta: &Meta, view: &GroupView) {
-        let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
+        let mut placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
+        if self.has_mutant(RecoveryMutant::AddLearnerEarly) {
+            placed.iter_mut().for_each(|placed| placed.node = NodeId(placed.replica.0));
+        }
         let group = view.group;
         let leaving_voter = self.leaving_voter(meta, view).filter(|_| self.plan.has(Mutant::LeadDrained));
         let life = self.process_mut(machine);

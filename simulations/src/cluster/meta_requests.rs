@@ -8,6 +8,7 @@ use super::world::{MS, World};
 use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
+use cluster::meta::layouts::Layouts;
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::meta::{DataKey, Meta, MetaError, accepts_reports, bootstrap, controller, update};
 use cluster::topology::Topology;
@@ -123,6 +124,7 @@ impl World {
     pub(super) fn bootstrap_meta(&mut self, machine: usize) {
         let Some(store) = self.meta_replica(machine).filter(|_| machine == 0) else { return };
         let (epoch, now_ns, row, groups) = (self.epoch(), self.wall_ns(machine), self.row(machine), self.plan.groups);
+        let layouts = (!self.plan.layouts.is_empty()).then(|| Layouts::new(self.plan.layouts.clone()));
         let life = self.process_mut(machine);
         if life.member.founding || life.handles[&GroupId::META].leading().is_none() {
             return;
@@ -131,9 +133,8 @@ impl World {
         let handle = life.handles[&GroupId::META].clone();
         let future = Box::pin(async move {
             let topology = Topology::founded(row.node, groups);
-            let meta =
-                bootstrap(&handle, &store, &Meta::founding(row, topology, DataKey::Plain([3; 32])), epoch, now_ns)
-                    .await?;
+            let founding = Meta { layouts, ..Meta::founding(row, topology, DataKey::Plain([3; 32])) };
+            let meta = bootstrap(&handle, &store, &founding, epoch, now_ns).await?;
             Ok((MetaResponse::Meta(None), meta))
         });
         life.amends.push(Amending { future, caller: None });

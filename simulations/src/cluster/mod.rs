@@ -33,6 +33,7 @@ mod operator;
 mod parts;
 mod plan;
 mod process;
+mod regrouping;
 mod replicas;
 mod router;
 mod runner;

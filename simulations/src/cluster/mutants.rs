@@ -58,6 +58,8 @@ pub enum RecoveryMutant {
     CountLearners,
     /// A node does not notice that it starts on a copy of its disk (P44).
     IgnoreCopy,
+    /// A leader adds a learner whose node still holds another member of the group (P44).
+    AddLearnerEarly,
     /// The replication factor decides whether leases are used, so a raise ends them in one step (P43).
     LeasesFromFactor,
     /// After a raise, the next electorate uses no leases although groups still lack voters (P43).

@@ -64,6 +64,8 @@ impl World {
             counts.undrains += u64::from(old.is_some() && new.is_none());
             counts.drained += u64::from(!drained(before, row.node) && drained(meta, row.node));
         }
+        let has_switched = u64::from(before.is_some_and(|before| before.layout() != meta.layout()));
+        *(if self.faulty { &mut counts.regroupings } else { &mut counts.late_regroupings }) += has_switched;
         counts.removes += before.map_or(0, |before| meta.removed.difference(&before.removed).count() as u64);
         self.counted_meta = Some(meta.clone());
     }

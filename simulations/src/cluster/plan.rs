@@ -2,6 +2,7 @@
 
 use super::mutants::Mutant;
 use crate::consensus::Rng;
+use wire::ids::GroupId;
 
 /// The first seed whose plan may include disk corruption, I/O errors and old copies. Tests depend on the plans of lower seeds, so
 /// those get such faults only in [`Plan::storm`].
@@ -16,6 +17,10 @@ pub struct Plan {
     pub nodes: usize,
     /// The number of groups, not counting the meta group.
     pub groups: u16,
+    /// The sizes of the layouts among those groups, if the cluster can regroup.
+    pub layouts: Vec<u16>,
+    /// The interval at which an operator asks for the next regrouping.
+    pub spread_every_ms: u64,
     /// The duration of the phase with faults. The cluster must recover after it.
     pub faulty_ms: u64,
     /// The interval at which nodes join.
@@ -98,6 +103,8 @@ impl Plan {
             seed,
             nodes: *rng.pick(&[1, 2, 3, 3, 3, 4, 4, 5]).unwrap_or(&3),
             groups: rng.between(1, 2) as u16,
+            layouts: vec![],
+            spread_every_ms: 0,
             faulty_ms: rng.between(10_000, 20_000),
             join_every_ms: rng.between(100, 2500),
             clients: rng.between(1, 3) as usize,
@@ -178,6 +185,33 @@ impl Plan {
             disk_every_ms: nonzero_or(plan.disk_every_ms, 3_000),
             ..plan
         }
+    }
+
+    /// Returns a plan in which the cluster regroups once or twice. A regrouping waits while replicas move or a node is
+    /// down, so those faults are rarer than in [`Plan::of`].
+    pub fn regrouping(seed: u64) -> Plan {
+        let (plan, mut rng) = (Plan::of(seed), Rng::new(seed ^ 0x6E0));
+        let layouts = rng.pick(&[vec![1, 2], vec![1, 3], vec![2, 4], vec![1, 2, 4]]).cloned().unwrap_or_default();
+        let rarer = rng.between(1, 6);
+        Plan {
+            spread_every_ms: rng.between(1_000, 4_000),
+            down_ms_max: plan.down_ms_max / rarer,
+            move_every_ms: plan.move_every_ms * rarer,
+            resize_every_ms: plan.resize_every_ms * rarer,
+            drain_every_ms: plan.drain_every_ms * rarer,
+            remove_every_ms: plan.remove_every_ms * rarer,
+            weigh_every_ms: plan.weigh_every_ms * rarer,
+            ..plan.with_layouts(layouts)
+        }
+    }
+
+    pub fn with_layouts(self, layouts: Vec<u16>) -> Plan {
+        Plan { groups: layouts.iter().sum(), layouts, ..self }
+    }
+
+    /// Returns the groups to which the basic clients write. A regrouping would not know where their rows belong.
+    pub(super) fn client_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
+        (0..=if self.layouts.is_empty() { u64::from(self.groups) } else { 0 }).map(GroupId)
     }
 
     /// Returns the same plan with log segments and snapshot chunks that are large enough for a whole piece of a blob.

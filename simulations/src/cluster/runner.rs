@@ -38,9 +38,13 @@ impl World {
         Ok(())
     }
 
-    /// Sends a client's call to a random node.
+    /// Sends a client's call to a random node. After the faults it skips the machines that are gone, or the time limits
+    /// of the workloads would measure how often a client guesses wrong.
     fn send_client_call(&mut self, PendingCall { asked, back }: PendingCall) {
-        let machine = self.rng.below(self.machines.len() as u64) as usize;
+        let drawn = self.rng.below(self.machines.len() as u64) as usize;
+        let mut in_turn = (drawn..self.machines.len()).chain(0..drawn);
+        let is_faulty = self.runner.as_ref().is_some_and(|runner| runner.run_state.is_faulty());
+        let machine = in_turn.find(|machine| is_faulty || self.machines[*machine].life.is_some()).unwrap_or(drawn);
         let delay = self.delay(self.plan.delay_us);
         let lost = self.faulty && self.rng.chance(self.plan.drop_pm);
         let Some(runner) = &mut self.runner else { return };

@@ -78,7 +78,8 @@ pub(super) struct VirtualEnv {
     slept_ns: AtomicI64,
     seeds: Mutex<Rng>,
     mutants: Mutants,
-    local_messages_max: usize,
+    /// The seed of the world, which selects its limits.
+    world_seed: u64,
 }
 
 impl Env for VirtualEnv {
@@ -95,7 +96,15 @@ impl Env for VirtualEnv {
     }
 
     fn local_messages_max(&self) -> usize {
-        self.local_messages_max
+        crate::local_messages_max(self.world_seed)
+    }
+
+    fn share_time(&self) -> Duration {
+        if self.world_seed % 4 == 3 { Duration::ZERO } else { actors::env::SHARE_TIME }
+    }
+
+    fn copy_step_bytes(&self) -> usize {
+        16 << 10
     }
 
     fn mutants(&self) -> Mutants {
@@ -125,18 +134,12 @@ pub fn drive(runtime: &Runtime, elapsed: Duration) {
 }
 
 impl Tasks {
-    pub fn new(seed: u64, now: u64, wall_ns: i64, mutants: Mutants, local_messages_max: usize) -> Tasks {
+    pub fn new(seed: u64, now: u64, wall_ns: i64, mutants: Mutants, world_seed: u64) -> Tasks {
         let seeds = Mutex::new(Rng::new(seed));
         Tasks {
             runtime: runtime(),
             at: now,
-            env: Arc::new(VirtualEnv {
-                wall_ns: wall_ns.into(),
-                slept_ns: 0.into(),
-                seeds,
-                mutants,
-                local_messages_max,
-            }),
+            env: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), slept_ns: 0.into(), seeds, mutants, world_seed }),
             router: Arc::default(),
             meta: None,
             out: Arc::default(),

@@ -44,6 +44,9 @@ pub struct Counts {
     pub failed_fsyncs: u64,
     pub moves: u64,
     pub resizes: u64,
+    /// Switches to more groups that were decided while faults were injected, and afterwards.
+    pub regroupings: u64,
+    pub late_regroupings: u64,
     /// Drains that began.
     pub drains: u64,
     /// Drains that completed, so that the node held no replica.

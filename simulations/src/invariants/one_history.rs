@@ -7,6 +7,7 @@ use bytes::Bytes;
 use cluster::consensus::{Committed, EntryPayload, ReplicaSeed};
 use cluster::entry::Entry;
 use cluster::invariants::clock_never_falls;
+use cluster::runtime::Phase;
 use std::collections::BTreeMap;
 use storage::log::{self, EntryKind};
 use storage::state::Op;
@@ -36,6 +37,7 @@ pub struct History {
 pub struct Model {
     pub applied: Index,
     pub rows: BTreeMap<Bytes, Bytes>,
+    pub phase: Option<Phase>,
     /// Each writer's current epoch, last sequence number and clock.
     views: BTreeMap<String, (u64, u64, i64)>,
 }
@@ -43,7 +45,7 @@ pub struct Model {
 impl Default for Model {
     fn default() -> Model {
         // A group is bootstrapped with its first index already applied.
-        Model { applied: Index(1), rows: BTreeMap::new(), views: BTreeMap::new() }
+        Model { applied: Index(1), rows: BTreeMap::new(), phase: None, views: BTreeMap::new() }
     }
 }
 
@@ -76,13 +78,14 @@ impl History {
         let (writer, epoch, n) = (entry.fence.writer, entry.fence.epoch, entry.fence.n);
         let before = model.views.get(&writer).copied();
         let passes_fence = n == 0 || before.is_some_and(|(open, last, _)| (open, last) == (epoch, n - 1));
-        if !passes_fence {
+        if !passes_fence || model.phase.is_some_and(|phase| !phase.admits(&writer)) {
             return Ok(());
         }
         if let Some((_, _, then)) = before {
             clock_never_falls(group, &writer, then, entry.now_ns)?;
         }
         model.views.insert(writer.clone(), (epoch, n, entry.now_ns));
+        model.phase = Phase::set_by(&entry.ops).map_err(|error| error.to_string())?.or(model.phase);
         entry.ops.into_iter().for_each(|op| model.write(op));
         self.ledger.landed((group, writer, epoch, n), *index)
     }

@@ -5,18 +5,17 @@ use super::client_state::Style;
 use super::world::{Event, World};
 use crate::node::calls::Kind;
 use actors::shard::{Command, ReplyTo};
-use cluster::topology::Topology;
 use sdk::runtime::Run;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 use wire::Outcome;
 use wire::error::reasons;
-use wire::ids::{GroupId, NodeId};
+use wire::ids::GroupId;
 
 impl World {
     /// Returns the group that holds an entity.
     pub fn group_of(&self, account: &str, service: &str, entity: &str) -> GroupId {
-        Topology::founded(NodeId(1), self.plan.groups).group_of(account, service, entity)
+        wire::slot::owner(self.plan.groups, account, service, entity)
     }
 
     /// Sends a new attempt of a call.

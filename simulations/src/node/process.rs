@@ -161,7 +161,8 @@ impl NodeProcess {
                 rows: cluster::runtime::ReplicaCell::of(self.stores[&shard.1].clone()),
                 inbox: self.inbox(shard),
                 relay: self.mail.clone(),
-                groups: plan.groups,
+                layout: cluster::layout::Layout::of(plan.groups),
+                can_regroup: false,
                 public_url: "".into(),
                 key: [3; 32],
             };

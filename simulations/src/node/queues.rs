@@ -1,6 +1,6 @@
 //! The shards of the node world, and the queues that hold their work and their messages.
 
-use actors::driver::Inbox;
+use actors::driver::{Commands, Inbox};
 use actors::messaging::{Ack, AckCallback, IncomingBatch, Launch, MessageBatch, OutboxRelay, TimerBlockers};
 use actors::shard::Command;
 use std::collections::{BTreeMap, VecDeque};
@@ -51,8 +51,8 @@ impl Inbox for ShardInbox {
         self.commands.is_empty() && self.batches.is_empty()
     }
 
-    fn drain(&self) -> VecDeque<Command> {
-        self.commands.take_all()
+    fn drain(&self) -> Commands<'_> {
+        Box::new(self.commands.take_all().into_iter())
     }
 
     fn take_batches(&self) -> Vec<IncomingBatch> {

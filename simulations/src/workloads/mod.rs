@@ -32,6 +32,7 @@ mod names;
 mod outcomes;
 #[cfg(test)]
 mod queue;
+mod ranges;
 mod registers;
 #[cfg(test)]
 mod relay;
@@ -120,6 +121,28 @@ pub(crate) fn workflows() -> (Services, Vec<Workload>) {
             Workload::new("trips", trips::run).within_ms(180_000),
         ],
     )
+}
+
+/// Returns a few workloads that notice any row which a regrouping has lost, kept or shown too late.
+pub(crate) fn of_moving_rows() -> Vec<Workload> {
+    vec![
+        Workload::new("bank", bank::run),
+        Workload::new("feed", feed::run),
+        Workload::new("history", history::run),
+        Workload::new("ranges", ranges::run),
+        Workload::new("timers", timers::run),
+    ]
+}
+
+/// Returns the services and workloads for a seed of the world `regroup`, which takes turns among those of the others.
+pub(crate) fn of_any_world(seed: u64) -> (Services, Vec<Workload>) {
+    match seed % 5 {
+        0 => (services(), all()),
+        1 => (services(), of_moving_rows()),
+        2 => apps(),
+        3 => actors(),
+        _ => workflows(),
+    }
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

@@ -9,7 +9,8 @@
 //! machine 4c4c4544-0051-3410-8052-b4c04f4b4e32
 //! ```
 //!
-//! A new file is written at every start, so that an older one differs even if it is copied over the present one.
+//! A new file is written at every start, so that an older one differs even if it is copied over the present one. An
+//! operator empties the file to vouch for a directory.
 
 use super::{DataDirError, atomic};
 use std::collections::BTreeMap;
@@ -24,14 +25,35 @@ pub const FILE: &str = "location";
 /// Usually only root may read this.
 const MACHINE_ID: &str = "/sys/class/dmi/id/product_uuid";
 
-/// Whether the directory is a copy of the one that was last recorded. Without a record it is not.
-pub fn is_copy(dir: &Path) -> Result<bool, DataDirError> {
+/// What the record says about a data directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provenance {
+    /// It is the directory that was last recorded.
+    Original,
+    Copy,
+    /// It has no record, because earlier releases wrote none. It may therefore be a copy.
+    Unknown,
+}
+
+impl Provenance {
+    /// Whether the directory may lack something that its node has acknowledged.
+    pub fn may_be_old(self) -> bool {
+        self != Provenance::Original
+    }
+}
+
+/// Compares the directory with its record.
+pub fn provenance(dir: &Path) -> Result<Provenance, DataDirError> {
     let path = dir.join(FILE);
     let unusable = |error| DataDirError::unusable(dir, "reading its location", error);
-    let Some(text) = atomic::read(&path).map_err(unusable)? else { return Ok(false) };
+    let Some(text) = atomic::read(&path).map_err(unusable)? else { return Ok(Provenance::Unknown) };
+    if text.trim().is_empty() {
+        return Ok(Provenance::Original);
+    }
     let present = describe(&fs::metadata(&path).map_err(unusable)?);
-    let mut recorded = text.lines().filter_map(|line| line.split_once(' '));
-    Ok(recorded.any(|(name, value)| present.get(name).is_some_and(|now| now != value)))
+    let recorded: BTreeMap<&str, &str> = text.lines().filter_map(|line| line.split_once(' ')).collect();
+    let differs = present.iter().any(|(name, now)| recorded.get(name).is_some_and(|value| value != now));
+    Ok(if differs || !recorded.contains_key("inode") { Provenance::Copy } else { Provenance::Original })
 }
 
 /// Durably records that the directory holds its node's newest data.
@@ -44,7 +66,7 @@ pub fn record(dir: &Path) -> Result<(), DataDirError> {
         .map_err(|error| DataDirError::unusable(dir, "recording its location", error))
 }
 
-/// Removes the record, because the directory is about to lose the replicas that it has described.
+/// Removes the record, because the node that it has described is gone.
 pub(super) fn forget(dir: &Path) -> Result<(), DataDirError> {
     match fs::remove_file(dir.join(FILE)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -73,13 +95,22 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let [original, copy, renamed] = ["original", "copy", "renamed"].map(|name| root.path().join(name));
         [&original, &copy].iter().for_each(|dir| fs::create_dir(dir).unwrap());
-        assert!(!is_copy(&original).unwrap(), "a directory of an earlier release has no record");
+        assert_eq!(provenance(&original).unwrap(), Provenance::Unknown);
         record(&original).unwrap();
         fs::copy(original.join(FILE), copy.join(FILE)).unwrap();
         fs::rename(&original, &renamed).unwrap();
-        assert!(!is_copy(&renamed).unwrap() && is_copy(&copy).unwrap());
+        assert_eq!([&renamed, &copy].map(|dir| provenance(dir).unwrap()), [Provenance::Original, Provenance::Copy]);
         record(&copy).unwrap();
-        assert!(!is_copy(&copy).unwrap());
+        assert_eq!(provenance(&copy).unwrap(), Provenance::Original);
+    }
+
+    #[test]
+    fn only_an_empty_file_vouches_for_a_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        for (text, expected) in [("", Provenance::Original), ("\n", Provenance::Original), ("a b", Provenance::Copy)] {
+            fs::write(dir.path().join(FILE), text).unwrap();
+            assert_eq!(provenance(dir.path()).unwrap(), expected, "{text:?}");
+        }
     }
 
     #[test]
@@ -89,6 +120,6 @@ mod tests {
         let old = fs::read(dir.path().join(FILE)).unwrap();
         record(dir.path()).unwrap();
         fs::write(dir.path().join(FILE), old).unwrap();
-        assert!(is_copy(dir.path()).unwrap());
+        assert_eq!(provenance(dir.path()).unwrap(), Provenance::Copy);
     }
 }

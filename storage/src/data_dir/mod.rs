@@ -40,12 +40,13 @@ const LOCK: &str = "lock";
 const LOG: &str = "log";
 const STATE: &str = "state";
 /// The entries that a directory may contain before it has an identity.
-const BEFORE_IDENTITY: [&str; 19] = [
+const BEFORE_IDENTITY: [&str; 20] = [
     LOCK,
     LOG,
     STATE,
     "identity.new",
     location::FILE,
+    "location.new",
     "pid",
     "address",
     "token",
@@ -114,6 +115,7 @@ impl DataDir {
             atomic::make_dir(&self.dir.join(engine))
                 .map_err(|error| DataDirError::unusable(&self.dir, "creating its directories", error))?;
         }
+        location::record(&self.dir)?;
         self.write(Identity { format, cluster, node, incarnation: Incarnation(1), complete: false })
     }
 
@@ -151,7 +153,7 @@ impl DataDir {
             }
             atomic::make_dir(&from).map_err(moving)?;
         }
-        location::forget(&self.dir)?;
+        location::record(&self.dir)?;
         atomic::sync_dir(&self.dir).map_err(|error| DataDirError::unusable(&self.dir, "syncing it", error))?;
         Ok(aside)
     }

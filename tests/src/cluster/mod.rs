@@ -26,6 +26,12 @@ const STATUS_WITHIN: Duration = Duration::from_secs(2);
 /// The interval between polls of the cluster.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The number of groups that stands for `--groups auto`.
+pub const AUTO: u16 = 0;
+/// Names the file that says after which step of a regrouping a node ends.
+pub const KILL_FILE_VARIABLE: &str = "COMMONS_TEST_REGROUPING_KILL";
+const KILL_FILE: &str = "kill";
+
 /// The initial number of nodes, and the number of groups.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
@@ -78,7 +84,8 @@ impl Cluster {
     /// others join it.
     fn next_setup(&mut self) -> Result<Setup> {
         let number = self.nodes.len();
-        let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
+        let groups = if self.size.groups == AUTO { "auto".into() } else { self.size.groups.to_string() };
+        let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(groups);
         setup = setup.env("COMMONS_USAGE_SECS", "10");
         // Raise the rate limit for replica moves, because the chaos test moves all of its data again in every round.
         setup = setup.env("COMMONS_MOVE_RATE", "64MiB");
@@ -92,7 +99,13 @@ impl Cluster {
         if number > 0 {
             setup = setup.arg("--secret-file").arg(self.secret());
         }
-        Ok(setup)
+        let kill_file = if number == 0 { setup.folder().join(KILL_FILE) } else { self.kill_file() };
+        Ok(setup.env(KILL_FILE_VARIABLE, kill_file))
+    }
+
+    /// Returns the file of [`KILL_FILE_VARIABLE`], which all nodes share.
+    pub fn kill_file(&self) -> PathBuf {
+        self.nodes[0].setup.folder().join(KILL_FILE)
     }
 
     fn secret(&self) -> PathBuf {

@@ -64,7 +64,7 @@ impl Cluster {
         self.check_settled().await?;
         for (endpoint, what) in [("Moves", "moves in progress"), ("Plan", "planned moves")] {
             match self.operator_call(endpoint, &json!({})).await? {
-                OperatorReply::Done(moves) => ensure!(moves == json!({"moves": []}), "{what}: {moves}"),
+                OperatorReply::Done(moves) => ensure!(moves["moves"] == json!([]), "{what}: {moves}"),
                 OperatorReply::Unavailable(why) => bail!("{why}"),
             }
         }

@@ -42,6 +42,7 @@ impl LiveNodes {
     }
 }
 
+#[derive(Default)]
 pub struct SteadyLoad {
     stop: Arc<AtomicBool>,
     clients: JoinSet<Result<ClientStats>>,
@@ -59,13 +60,20 @@ impl SteadyLoad {
     /// Starts a worker for each Rust client in `rust`, and as many HTTP workers. If `ids` is set, every write has a
     /// request id. Otherwise most writes have none.
     pub fn start(rust: Vec<Client>, live_nodes: &LiveNodes, ids: bool) -> SteadyLoad {
-        let (stop, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
-        let mut handles = vec![];
+        let mut load = SteadyLoad::default();
         for (number, client) in rust.into_iter().enumerate() {
-            handles.push(clients.spawn(over_rust(client, number, ids, stop.clone())));
-            handles.push(clients.spawn(over_http(live_nodes.clone(), number, ids, stop.clone())));
+            load.add_rust_worker(client, number, ids);
+            load.add_http_worker(live_nodes, number, ids);
         }
-        SteadyLoad { stop, clients, handles }
+        load
+    }
+
+    pub fn add_rust_worker(&mut self, client: Client, number: usize, ids: bool) {
+        self.handles.push(self.clients.spawn(over_rust(client, number, ids, self.stop.clone())));
+    }
+
+    pub fn add_http_worker(&mut self, live_nodes: &LiveNodes, number: usize, ids: bool) {
+        self.handles.push(self.clients.spawn(over_http(live_nodes.clone(), number, ids, self.stop.clone())));
     }
 
     /// Returns whether a client has ended because one of its calls failed.

@@ -65,6 +65,12 @@ async fn doctor(node: &Node, code: i32, text: &str) -> Result<String> {
 async fn a_new_leader_makes_no_second_backup_for_an_archive_that_has_just_got_its_first() -> Result<()> {
     let (store, mut cluster) = (TempDir::new()?, Cluster::start(Size { nodes: 3, groups: 2 }, None).await?);
     cluster.wait_until_idle(TIMEOUT).await?;
+    // A node that became the leader during the first backup would rightly make one too.
+    wait::until("each node to lead one group", TIMEOUT, || async {
+        let led = futures::future::try_join_all((0..3).map(|number| cluster.led_by(number))).await?;
+        Ok(led.iter().all(|groups| groups.len() == 1).then_some(()))
+    })
+    .await?;
     cluster.http(0).call("/v1/_/SetSetting", &json!({"key": "backup.to", "value": store.path()})).await?.done()?;
     let has_backed_up = || async { Ok(cluster.nodes.iter().position(|node| node.stderr().contains("made a backup"))) };
     let leader = wait::until("the first backup", TIMEOUT, has_backed_up).await?;

@@ -94,7 +94,9 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     let joining = setup()?.arg("--join").arg(restored.listen().to_string()).arg("--secret-file").arg(old_secret);
     let joined = joining.start().await?;
     check_contents(&joined, &token).await?;
-    ensure!(run(&joined, &["doctor"])?.contains("commons resume"));
+    // The doctor finds an error until the first report of the new node has arrived.
+    let is_well = || async { Ok(run(&joined, &["doctor"]).ok()) };
+    ensure!(wait::until("the doctor to find no error", TIMEOUT, is_well).await?.contains("commons resume"));
 
     // Neither the cron job nor the scheduled backup runs, although both are due.
     let (shop, scheduled) = (Http::new(joined.http(), Some(token)), temp_dir.path().join("scheduled"));

@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 use tests::backups::run_cli;
 use tests::cluster::{Cluster, Size};
@@ -43,16 +44,26 @@ fn restore(node: &mut Node) -> Result<()> {
 }
 
 async fn until_up_to_date(node: &Node) -> Result<()> {
-    let is_settled = || async { Ok(node.stderr().find("the copy of the data directory is up to date")) };
+    let is_settled = || async { Ok(node.stderr().find("the data directory is up to date")) };
     wait::until("the copy to catch up", TIMEOUT, is_settled).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_copy_and_a_lagging_node_wait_for_the_node_that_has_the_writes() -> Result<()> {
+    an_old_copy_waits(|_| Ok(())).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_copy_from_before_the_upgrade_waits_too() -> Result<()> {
+    an_old_copy_waits(|copy| Ok(fs::remove_file(copy.join("location"))?)).await
+}
+
+async fn an_old_copy_waits(prepare: fn(&Path) -> Result<()>) -> Result<()> {
     let mut cluster = three_nodes().await?;
     credit(&cluster.nodes[0], 7).await?;
     let id = history(&cluster.nodes[0]).await?;
     copy(&mut cluster.nodes[1]).await?;
+    prepare(&cluster.nodes[1].data().with_extension("old"))?;
     cluster.nodes[1].restart().await?;
     cluster.settled(TIMEOUT).await?;
     cluster.nodes[2].stop().await?;
@@ -66,7 +77,10 @@ async fn an_old_copy_and_a_lagging_node_wait_for_the_node_that_has_the_writes() 
         Ok(said.contains("does not vote until it has heard from n1 ").then_some(said))
     })
     .await?;
-    ensure!(advice.contains("n2 runs on a copy") && advice.contains("groups without a leader: 0, 1, 2"), "{advice}");
+    ensure!(
+        advice.contains("n2 may run on an old copy") && advice.contains("groups without a leader: 0, 1, 2"),
+        "{advice}"
+    );
 
     cluster.nodes[0].spawn()?;
     cluster.settled(TIMEOUT).await?;

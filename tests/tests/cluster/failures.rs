@@ -202,25 +202,6 @@ async fn a_node_joins_through_a_member_that_has_no_replica_of_meta() -> Result<(
     cluster.check_no_panic()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_from_before_the_upgrade_does_not_start_in_the_upgraded_cluster() -> Result<()> {
-    let mut cluster = start_three_nodes().await?;
-    let node = &mut cluster.nodes[2];
-    node.kill()?;
-    // Such a copy names an earlier format, and has no record of its location.
-    let identity = std::fs::read_to_string(node.path("identity"))?;
-    let (lines, _) = identity.rsplit_once("crc ").context("the identity has no checksum")?;
-    let lines = lines.replace(&format!("format {}", wire::Formats::KNOWN.newest.0), "format 7");
-    let old_identity = format!("{lines}crc {:08x}\n", crc32fast::hash(lines.as_bytes()));
-    std::fs::write(node.path("identity"), &old_identity)?;
-    std::fs::remove_file(node.path("location"))?;
-    node.spawn()?;
-    let exit = node.ended(TIMEOUT).await?;
-    ensure!(exit.code() == Some(1) && exit.stderr.contains("a copy from before"), "{}: {}", exit.status, exit.stderr);
-    ensure!(std::fs::read_to_string(node.path("identity"))? == old_identity && !node.path("location").exists());
-    cluster.check_no_panic()
-}
-
 /// This test runs on one thread, so that the client has not yet noticed the kill when it sends the calls.
 #[tokio::test]
 async fn calls_to_a_killed_node_fail_over_even_if_they_exceed_the_retry_budget() -> Result<()> {

@@ -182,6 +182,12 @@ async fn a_node_that_advertises_the_address_of_a_running_member_is_refused_and_r
     let exit = copy.ended(TIMEOUT).await?;
     ensure!(exit.stderr.contains(&format!("n1 is running at {address}")), "{}", exit.stderr);
 
+    let by_name = format!("localhost:{}", founder.listen().port());
+    copy.setup.set("--advertise", &by_name);
+    copy.spawn()?;
+    let exit = copy.ended(TIMEOUT).await?;
+    ensure!(exit.stderr.contains(&format!("n1 is running at {by_name}")), "{}", exit.stderr);
+
     copy.setup.set("--advertise", copy.listen().to_string());
     copy.restart().await?;
     let nodes = tests::backups::run_cli(&founder, &["nodes"])?.out;

@@ -72,7 +72,9 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
         let node = &cluster.nodes[survivor];
         let advises = || async { Ok(run_cli(node, "doctor")?.out.contains(&remedy).then_some(())) };
         wait::until("`commons doctor` to suggest the remedy", TIMEOUT, advises).await?;
-        ensure!(run_cli(node, "nodes")?.out.matches("dead").count() == 2);
+        // Each node counts as dead some time after its own last report, so the two need not change together.
+        let are_dead = || async { Ok((run_cli(node, "nodes")?.out.matches("dead").count() == 2).then_some(())) };
+        wait::until("`commons nodes` to show both nodes as dead", TIMEOUT, are_dead).await?;
         ensure!(run_cli(node, "groups")?.out.contains(&format!("{first} down")));
         let half = run_cli(node, &format!("remove {first} --force"))?;
         ensure!(half.code == Some(1) && half.err.contains(&remedy), "{half:?}");

@@ -32,6 +32,7 @@ mod operate;
 mod photos;
 mod python;
 mod recover;
+mod regrouping;
 mod remedies;
 mod replicas;
 mod rolling;

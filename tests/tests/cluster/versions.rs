@@ -192,8 +192,8 @@ async fn the_last_older_node_exits_when_it_is_removed_and_the_format_rises() -> 
     wait_for_format(&cluster, now + 1).await
 }
 
-/// Starts three nodes in format 7, stops them, and starts only the first two with this release.
-async fn cluster_that_lost_a_node_in_format_7() -> Result<Vec<Node>> {
+/// Starts three nodes in format 7, stops them, and prepares their next start with this release.
+async fn stopped_cluster_of_format_7() -> Result<Vec<Node>> {
     let mut nodes: Vec<Node> = vec![];
     for _ in 0..3 {
         let mut setup = Setup::new(Verb::Start)?.arg("--groups").arg("2").env(FORMATS_VAR, "2-7");
@@ -207,17 +207,44 @@ async fn cluster_that_lost_a_node_in_format_7() -> Result<Vec<Node>> {
     let is_redundant = || async { Ok((nodes[0].status().await?["tolerates_failures"] == 1).then_some(())) };
     wait::until("a cluster that tolerates a failure", TIMEOUT, is_redundant).await?;
     nodes.iter_mut().try_for_each(Node::kill)?;
-    nodes.pop();
     for node in &mut nodes {
+        // Earlier releases did not write this file.
+        std::fs::remove_file(node.path("location"))?;
         node.setup.set_env(FORMATS_VAR, format!("2-{}", newest()?));
-        node.spawn()?;
     }
     Ok(nodes)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_of_all_nodes_keeps_the_id_of_the_backups() -> Result<()> {
+    let mut nodes = stopped_cluster_of_format_7().await?;
+    nodes.iter_mut().try_for_each(Node::spawn)?;
+    for node in &mut nodes {
+        node.ready().await?;
+        wait_for_log(node, &["the data directory is up to date"]).await?;
+    }
+    let history = nodes[0].caller().call("/v1/_/CheckClaims", &json!({})).await?.done()?;
+    ensure!(history["forked_from"] == "", "{history}");
+    nodes.iter().try_for_each(Node::check_no_panic)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn while_an_upgrade_waits_for_a_lost_node_the_operator_can_inspect_back_up_and_remove_it() -> Result<()> {
-    let mut nodes = cluster_that_lost_a_node_in_format_7().await?;
+    let mut nodes = stopped_cluster_of_format_7().await?;
+    nodes.pop();
+    nodes.iter_mut().try_for_each(Node::spawn)?;
+    // Only the lost node could tell whether these directories are old copies, so the operator must vouch for them.
+    wait::until("the doctor to advise the operator", TIMEOUT, || async {
+        let said = run_cli(&nodes[0], &["doctor"])?.out.split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_named = |node| said.contains(&format!("{node} may run on an old copy"));
+        Ok((is_named("n1") && is_named("n2") && said.contains("`: > location`")).then_some(()))
+    })
+    .await?;
+    for node in &mut nodes {
+        node.stop().await?;
+        std::fs::write(node.path("location"), "")?;
+        node.spawn()?;
+    }
     for node in &nodes {
         node.awaits_upgrade_from(7).await?;
     }

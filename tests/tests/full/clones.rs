@@ -133,7 +133,7 @@ async fn noticed(node: &Node) -> Result<String> {
 /// Copies a data directory like a snapshot of its disk, which a node cannot tell from the original.
 fn snapshot(from: &Path, to: &Path) -> Result<()> {
     place::copy(from, to)?;
-    Ok(std::fs::remove_file(to.join("location"))?)
+    Ok(std::fs::write(to.join("location"), "")?)
 }
 
 /// Stops the node, and returns the setup of a clone that does not know itself to be one.

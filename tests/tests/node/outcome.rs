@@ -9,7 +9,8 @@ const CREDIT: &str = "/v1/wallet/Credit";
 
 #[tokio::test]
 async fn the_outcome_of_a_request_id_can_be_looked_up_after_a_kill() -> Result<()> {
-    let mut node = Setup::new(Verb::Start)?.start().await?;
+    // A fence starts every service in every group, which takes an unoptimised node seconds with many groups.
+    let mut node = Setup::new(Verb::Start)?.arg("--groups").arg("2").start().await?;
     let http = node.caller();
     let tip = json!({"amount": 5, "reference": "tip"});
     http.call_with_id(CREDIT, &tip, "order/17?#&").await?.done()?;

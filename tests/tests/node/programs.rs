@@ -40,10 +40,9 @@ fn chaos_detects_lost_writes() -> Result<()> {
     let (code, out) = chaos(&["--nodes", "1", "--rounds", "5", "--seed", "12", "--sabotage"])?;
     ensure!(code == Some(1), "{out}");
     let line = out.lines().find(|line| line.starts_with("VIOLATION")).context(out.clone())?;
-    ensure!(
-        line.contains("is gone") || line.contains("asked again under its id") || line.contains("had been reached"),
-        "{line}"
-    );
+    // Which check notices the loss first depends on the calls that were under way.
+    let signs_of_loss = ["is gone", "asked again under its id", "had been reached", "but an increment returned"];
+    ensure!(signs_of_loss.iter().any(|sign| line.contains(sign)), "{line}");
     let kept = line.split("the node's folder: ").nth(1).and_then(|rest| rest.split(':').next()).context("no path")?;
     ensure!(place::contents(std::path::Path::new(kept))?.len() > 5, "{kept} lacks the node's files");
     std::fs::remove_dir_all(kept)?;

@@ -1,4 +1,5 @@
-//! `commons restore --groups N`: every service gives the same answers after 16 groups became 3 and then 7.
+//! `commons restore --groups N`: every service gives the same answers after 16 groups became 3 and then 7,
+//! and after those became one group and have regrouped twice while serving.
 
 use crate::isolation::{ActualValues, leaves, path, send_as_owner};
 use anyhow::{Context, Result, ensure};
@@ -44,28 +45,18 @@ async fn run_examples(owner: &Http) -> Result<Vec<ReadCall>> {
 }
 
 /// Backs up `node`, and starts a paused copy with another number of groups.
-async fn copy(node: &Node, groups: usize) -> Result<Node> {
+async fn copy(node: &Node, groups: &str) -> Result<Node> {
     let setup = setup()?;
     let paths = [setup.folder().join("backups"), node.path("secret"), setup.folder().join("data")];
     let [store, secret, data] = paths.map(|path| path.display().to_string());
     let output = run_cli(node, &["backup", "create", "--to", &store])?;
     ensure!(output.code == Some(0), "{output:?}");
-    let groups_arg = groups.to_string();
-    let restored = cli::commons([
-        "restore",
-        "--from",
-        &store,
-        "--secret-file",
-        &secret,
-        "--data",
-        &data,
-        "--groups",
-        &groups_arg,
-    ])?;
+    let restored =
+        cli::commons(["restore", "--from", &store, "--secret-file", &secret, "--data", &data, "--groups", groups])?;
     ensure!(restored.code == Some(0), "{restored:?}");
     let copy = setup.start().await?;
     let listed = run_cli(&copy, &["groups", "--output", "json"])?.json()?;
-    ensure!(listed["groups"].as_array().map(Vec::len) == Some(groups + 1), "{listed}");
+    ensure!(listed["groups"].as_array().map(Vec::len) == Some(groups.parse().unwrap_or(1 + 8 + 32) + 1), "{listed}");
     Ok(copy)
 }
 
@@ -105,12 +96,27 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     owner.call("/v1/cron/Schedule", &job).await?.done()?;
 
     // The copies are paused, so their data changes only where it expires.
-    let sixteen = copy(&original, 16).await?;
+    let sixteen = copy(&original, "16").await?;
     original.kill()?;
-    let mut three = copy(&sixteen, 3).await?;
-    let seven = copy(&three, 7).await?;
+    let mut three = copy(&sixteen, "3").await?;
+    let seven = copy(&three, "7").await?;
+    let grown = copy(&seven, "auto").await?;
+    for next in [32, 0] {
+        ensure!(run_cli(&grown, &["groups", "spread"])?.code == Some(0));
+        let has_ended = || async {
+            let has_switched = run_cli(&grown, &["groups", "--output", "json"])?.json()?["next"] == next;
+            let moves = grown.caller().call("/v1/_/Moves", &json!({})).await?.done()?;
+            Ok((has_switched && moves["moves"] == json!([])).then_some(()))
+        };
+        wait::until("the end of the regrouping", Duration::from_secs(60), has_ended).await?;
+    }
+    let shrunk = copy(&grown, "auto").await?;
+    ensure!(run_cli(&shrunk, &["groups", "--output", "json"])?.json()?["next"] == 8);
     let before = observe(&sixteen, token, &read_calls).await?;
-    let moved = [observe(&three, token, &read_calls).await?, observe(&seven, token, &read_calls).await?];
+    let mut moved = vec![];
+    for node in [&three, &seven, &grown, &shrunk] {
+        moved.push(observe(node, token, &read_calls).await?);
+    }
     let after = observe(&sixteen, token, &read_calls).await?;
     // An answer that changes by itself, such as one with a signed link, cannot be compared.
     let stable: Vec<_> = before.iter().filter(|(name, answer)| after.get(*name) == Some(answer)).collect();
@@ -135,5 +141,5 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     ensure!(run_cli(&seven, &["resume"])?.code == Some(0));
     wait::until("a cron run", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) })
         .await?;
-    [sixteen, seven].iter().try_for_each(Node::check_no_panic)
+    [sixteen, seven, grown, shrunk].iter().try_for_each(Node::check_no_panic)
 }

@@ -49,6 +49,7 @@ const SLOW: &[&str] = &[
     "recover::a_recovery_killed_at_any_point_is_rolled_back_or_completed",
     "recover::one_surviving_node_is_recovered_as_a_working_cluster",
     "regroup::every_service_answers_the_same_after_the_number_of_groups_changed_twice",
+    "regrouping::a_cluster_grows_from_one_group_to_thirty_two_and_no_call_fails",
     "slow_functions::every_caller_can_wait_for_more_than_a_minute",
     "workflows::a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restore_and_an_export",
 ];

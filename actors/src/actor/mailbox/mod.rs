@@ -3,16 +3,19 @@
 //! It is bounded by count and by bytes. It belongs to the shard and not to the actor, so its contents survive a
 //! restart. One entity gets only a share of the mailbox and of each round of the shard, so that it cannot starve others.
 
+mod round;
 #[cfg(test)]
 mod tests;
 
 use crate::actor::ActorMessage;
-use crate::driver::Inbox;
+use crate::driver::{Commands, Inbox};
 use crate::messaging::IncomingBatch;
 use crate::shard::Command;
 use ractor::{ActorId, ActorRef};
-use std::collections::{BTreeMap, VecDeque};
+use round::Round;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 /// The most commands that may wait for one shard.
 pub const COMMANDS_MAX: usize = 4096;
@@ -30,9 +33,10 @@ const BATCH_BYTES: usize = 64 << 10;
 
 /// One shard's queue of user work. Control messages, such as events and ticks, go straight to the actor and never wait
 /// for it.
-#[derive(Default)]
 pub struct Mailbox {
     inner: Mutex<Inner>,
+    /// How long one entity's commands may run in a round while another entity waits.
+    share_time: Duration,
 }
 
 #[derive(Default)]
@@ -41,8 +45,12 @@ struct Inner {
     bytes: usize,
     /// The number and size of the waiting commands, by entity hash. Entities whose hashes collide share one limit.
     entities: BTreeMap<u64, Load>,
+    /// The commands of the running round, any of which may come back.
+    running: Load,
     /// Whether the last `drain` left commands in the mailbox.
     has_backlog: bool,
+    /// The entities that used up their time in the last round.
+    overdrawn: BTreeSet<u64>,
     /// The incoming message batches. They need no limit here, because each channel has at most one batch in flight.
     batches: Vec<IncomingBatch>,
     actor: Option<ActorRef<ActorMessage>>,
@@ -60,12 +68,16 @@ struct Load {
 impl Load {
     /// Adds `command` to the load if it is the first or the load stays within `limit`. Returns whether it was added.
     fn try_add(&mut self, command: &Command, limit: Load) -> bool {
-        let more = Load { commands: self.commands + 1, bytes: self.bytes + command.size_bytes() };
+        let more = self.with(command);
         let fits = self.commands == 0 || more.is_within(limit);
         if fits {
             *self = more;
         }
         fits
+    }
+
+    fn with(self, command: &Command) -> Load {
+        Load { commands: self.commands + 1, bytes: self.bytes + command.size_bytes() }
     }
 
     fn is_within(self, limit: Load) -> bool {
@@ -84,12 +96,14 @@ pub enum Pushed {
 }
 
 impl Mailbox {
+    /// Creates a mailbox with the time limit of [`crate::env::Env::share_time`].
+    pub fn new(share_time: Duration) -> Mailbox {
+        Mailbox { inner: Mutex::default(), share_time }
+    }
+
     pub fn push(&self, command: Command) -> Pushed {
         let mut inner = self.lock();
-        if inner.commands.len() >= COMMANDS_MAX || inner.bytes + command.size_bytes() > BYTES_MAX {
-            return Pushed::Full;
-        }
-        if !inner.try_push(command) {
+        if !inner.has_room_for(&command) || !inner.try_push(command) {
             return Pushed::Full;
         }
         if std::mem::replace(&mut inner.woken, true) || inner.wake() { Pushed::Queued } else { Pushed::NeedsActor }
@@ -175,14 +189,12 @@ impl Inbox for Mailbox {
         inner.has_backlog || inner.bytes >= BATCH_BYTES
     }
 
-    fn drain(&self) -> VecDeque<Command> {
+    fn drain(&self) -> Commands<'_> {
         let mut inner = self.lock();
-        let round = inner.take_round();
-        // Wake the actor for the remaining commands. If the drained commands write nothing, no commit will wake it.
-        if inner.has_backlog && !inner.woken {
-            inner.woken = inner.wake();
-        }
-        interleave_accounts(round)
+        let commands = inner.take_round();
+        inner.running = commands.iter().fold(Load::default(), Load::with);
+        drop(inner);
+        Box::new(Round::new(self, interleave_accounts(commands)))
     }
 
     fn take_batches(&self) -> Vec<IncomingBatch> {
@@ -211,6 +223,15 @@ fn interleave_accounts(commands: VecDeque<Command>) -> VecDeque<Command> {
 }
 
 impl Inner {
+    /// Together with a round that puts all of its commands back, the mailbox may hold twice its limit.
+    fn has_room_for(&self, command: &Command) -> bool {
+        let waiting = Load { commands: self.commands.len(), bytes: self.bytes }.with(command);
+        let all =
+            Load { commands: waiting.commands + self.running.commands, bytes: waiting.bytes + self.running.bytes };
+        waiting.is_within(Load { commands: COMMANDS_MAX, bytes: BYTES_MAX })
+            && all.is_within(Load { commands: 2 * COMMANDS_MAX, bytes: 2 * BYTES_MAX })
+    }
+
     /// Queues `command`, unless its entity has used up its share of the mailbox.
     fn try_push(&mut self, command: Command) -> bool {
         let share = Load { commands: ENTITY_MAX, bytes: ENTITY_BYTES_MAX };
@@ -222,26 +243,55 @@ impl Inner {
         fits
     }
 
+    /// Counts a command that was accepted earlier and has to wait for a later round.
+    fn count_left_over(&mut self, command: &Command) {
+        let load = self.entities.entry(command.entity_hash()).or_default();
+        *load = load.with(command);
+        self.bytes += command.size_bytes();
+        self.has_backlog = true;
+    }
+
+    /// Puts the commands that a round has not run before those that have arrived since.
+    fn end_round(&mut self, left_over: Vec<Command>, overdrawn: BTreeSet<u64>) {
+        for command in left_over.into_iter().rev() {
+            self.count_left_over(&command);
+            self.commands.push_front(command);
+        }
+        self.running = Load::default();
+        self.overdrawn = overdrawn;
+        // Wake the actor for the remaining commands. If the round wrote nothing, no commit will wake it.
+        if self.has_backlog && !self.woken {
+            self.woken = self.wake();
+        }
+    }
+
     fn take_all(&mut self) -> VecDeque<Command> {
         (self.bytes, self.has_backlog) = (0, false);
         self.entities.clear();
         std::mem::take(&mut self.commands)
     }
 
-    /// Takes the first commands of each entity, up to [`ROUND_MAX`].
+    /// Takes the first commands of each entity, up to [`ROUND_MAX`]. If other entities are waiting, those that used up
+    /// their time in the last round are skipped, so that the others' effects are proposed without delay.
     fn take_round(&mut self) -> VecDeque<Command> {
-        if self.entities.values().all(|load| load.is_within(ROUND_MAX)) {
+        let mut skipped = std::mem::take(&mut self.overdrawn);
+        skipped.retain(|entity| self.entities.contains_key(entity));
+        if skipped.len() == self.entities.len() {
+            skipped.clear();
+        }
+        if skipped.is_empty() && self.entities.values().all(|load| load.is_within(ROUND_MAX)) {
             return self.take_all();
         }
         let (mut round, mut taken) = (VecDeque::new(), BTreeMap::<u64, Load>::new());
         for command in self.take_all() {
             let entity = command.entity_hash();
             // Once one command of an entity is left in the mailbox, so are its later ones, which keeps their order.
-            if !self.entities.contains_key(&entity) && taken.entry(entity).or_default().try_add(&command, ROUND_MAX) {
+            let must_wait = skipped.contains(&entity) || self.entities.contains_key(&entity);
+            if !must_wait && taken.entry(entity).or_default().try_add(&command, ROUND_MAX) {
                 round.push_back(command);
             } else {
-                assert!(self.try_push(command), "a command that was just taken out must fit again");
-                self.has_backlog = true;
+                self.count_left_over(&command);
+                self.commands.push_back(command);
             }
         }
         round

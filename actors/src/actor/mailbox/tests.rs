@@ -63,27 +63,27 @@ async fn actor() -> (ActorRef<ActorMessage>, Arc<AtomicUsize>, tokio::task::Join
 
 #[test]
 fn the_mailbox_is_bounded_by_count_and_by_bytes() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let others = (0..COMMANDS_MAX).map(|n| command_of("alice", &n.to_string(), 0));
     others.for_each(|one| assert_ne!(mailbox.push(one), Pushed::Full));
     assert_eq!(mailbox.push(command(0)), Pushed::Full);
-    assert_eq!(mailbox.drain().len(), COMMANDS_MAX);
+    assert_eq!(mailbox.drain().count(), COMMANDS_MAX);
     assert_ne!(mailbox.push(command(BYTES_MAX - 1024)), Pushed::Full);
     assert_eq!(mailbox.push(command(2048)), Pushed::Full);
-    mailbox.drain();
+    mailbox.drain().for_each(drop);
     assert_ne!(mailbox.push(command(2048)), Pushed::Full, "drained commands must free their capacity");
 }
 
 #[test]
 fn a_busy_entity_leaves_capacity_for_others_and_accounts_take_turns() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     (0..ENTITY_MAX).for_each(|_| assert_ne!(mailbox.push(command(0)), Pushed::Full));
     assert_eq!(mailbox.push(command(0)), Pushed::Full);
     assert_ne!(mailbox.push(command_of("alice", "f", 0)), Pushed::Full);
     for n in 0..3 {
         assert_ne!(mailbox.push(command_of("bob", "e", n)), Pushed::Full, "each account has its own limit");
     }
-    let order: Vec<_> = mailbox.drain().into_iter().map(|one| (one.account.to_string(), one.body.len())).collect();
+    let order: Vec<_> = mailbox.drain().map(|one| (one.account.to_string(), one.body.len())).collect();
     let bobs: Vec<_> = order.iter().enumerate().filter(|(_, (account, _))| account == "bob").collect();
     assert_eq!(bobs.iter().map(|(at, (_, n))| (*at, *n)).collect::<Vec<_>>(), [(1, 0), (3, 1), (5, 2)]);
     assert_eq!(order.len(), ROUND_MAX.commands + 4);
@@ -93,7 +93,7 @@ fn a_busy_entity_leaves_capacity_for_others_and_accounts_take_turns() {
 
 #[test]
 fn one_entity_may_use_half_of_the_mailboxs_byte_limit() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let accepted = (0..16).filter(|_| mailbox.push(command(1 << 20)) != Pushed::Full).count();
     assert_eq!(accepted, 7);
     assert_ne!(mailbox.push(command_of("alice", "f", 4 << 20)), Pushed::Full);
@@ -101,7 +101,7 @@ fn one_entity_may_use_half_of_the_mailboxs_byte_limit() {
 
 #[tokio::test]
 async fn a_backlog_delays_another_entity_by_one_round_and_wakes_the_actor_again() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let (actor, wake_ups, ended) = actor().await;
     mailbox.attach(actor.clone());
     for bytes in [200_000, 200_001, 2, 200_003] {
@@ -111,7 +111,7 @@ async fn a_backlog_delays_another_entity_by_one_round_and_wakes_the_actor_again(
     let round = || {
         assert!(mailbox.is_batch());
         mailbox.wake_received();
-        mailbox.drain().iter().map(|command| command.body.len()).collect::<Vec<_>>()
+        mailbox.drain().map(|command| command.body.len()).collect::<Vec<_>>()
     };
     assert_eq!([round(), round(), round()], [vec![200_000, 4], vec![200_001, 2], vec![200_003]]);
     assert!(mailbox.is_empty() && !mailbox.is_batch());
@@ -120,9 +120,62 @@ async fn a_backlog_delays_another_entity_by_one_round_and_wakes_the_actor_again(
     assert_eq!(wake_ups.load(Ordering::SeqCst), 3, "expected a first wake-up, and one per round with a backlog");
 }
 
+/// Runs a round in which a command takes as many microseconds as it has bytes, and returns those numbers.
+async fn timed_round(mailbox: &Mailbox, mut arrival: Option<Command>) -> Vec<usize> {
+    let mut ran = vec![];
+    for command in mailbox.drain() {
+        tokio::time::advance(Duration::from_micros(command.body.len() as u64)).await;
+        ran.push(command.body.len());
+        if let Some(command) = arrival.take() {
+            mailbox.push(command);
+        }
+    }
+    ran
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_commands_yield_only_when_another_entity_waits_and_keep_their_order() {
+    let mailbox = Mailbox::new(Duration::from_millis(1));
+    let push = |sizes: &[usize]| sizes.iter().for_each(|bytes| assert_ne!(mailbox.push(command(*bytes)), Pushed::Full));
+    push(&[2_000, 2_001]);
+    assert_eq!(timed_round(&mailbox, None).await, [2_000, 2_001]);
+    push(&[600, 601, 602, 603]);
+    assert_eq!(timed_round(&mailbox, Some(command_of("alice", "f", 1))).await, [600, 601]);
+    push(&[604]);
+    assert_eq!(timed_round(&mailbox, None).await, [1], "the other entity gets a proposal of its own");
+    mailbox.push(command_of("alice", "f", 2));
+    assert_eq!(timed_round(&mailbox, None).await, [602, 603, 2]);
+    assert_eq!(timed_round(&mailbox, None).await, [604]);
+    assert!(mailbox.is_empty() && !mailbox.is_batch());
+}
+
+#[test]
+fn commands_that_a_round_puts_back_may_exceed_their_entitys_limit() {
+    let mailbox = Mailbox::new(Duration::ZERO);
+    (0..ROUND_MAX.commands).for_each(|_| assert_ne!(mailbox.push(command(0)), Pushed::Full));
+    mailbox.push(command_of("alice", "f", 0));
+    let round = mailbox.drain();
+    (0..ENTITY_MAX).for_each(|_| assert_ne!(mailbox.push(command(0)), Pushed::Full));
+    assert_eq!(round.count(), 2);
+    assert_eq!(mailbox.push(command(0)), Pushed::Full);
+    let rounds = std::iter::repeat_with(|| mailbox.drain().count()).take_while(|ran| *ran > 0);
+    assert_eq!(rounds.sum::<usize>(), ENTITY_MAX + ROUND_MAX.commands - 1);
+}
+
+#[test]
+fn a_mailbox_that_refills_during_every_round_stays_bounded() {
+    let mailbox = Mailbox::new(Duration::ZERO);
+    for _ in 0..5 {
+        let round = mailbox.drain();
+        (0..COMMANDS_MAX).for_each(|n| _ = mailbox.push(command_of("alice", &(n % 100).to_string(), 0)));
+        round.for_each(drop);
+        assert!(mailbox.waiting() <= 2 * COMMANDS_MAX, "{}", mailbox.waiting());
+    }
+}
+
 #[test]
 fn only_the_first_command_requests_an_actor() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
     assert_eq!(mailbox.push(command(0)), Pushed::Queued);
     // No actor can be started, so the next command must request one again.
@@ -132,7 +185,7 @@ fn only_the_first_command_requests_an_actor() {
 
 #[tokio::test]
 async fn an_actor_has_one_wake_up_in_flight_at_most() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let (actor, count, ended) = actor().await;
     mailbox.attach(actor.clone());
     mailbox.wake_received();
@@ -142,12 +195,12 @@ async fn an_actor_has_one_wake_up_in_flight_at_most() {
     actor.drain().unwrap();
     ended.await.unwrap();
     assert_eq!(count.load(Ordering::SeqCst), 3, "one wake-up at the start, one for ten commands, one for the last");
-    assert_eq!(mailbox.drain().len(), 11);
+    assert_eq!(mailbox.drain().count(), 11);
 }
 
 #[tokio::test]
 async fn an_actor_stops_only_if_nothing_has_arrived() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let (actor, _, _) = actor().await;
     mailbox.attach(actor.clone());
     assert!(!mailbox.detach(actor.get_id()), "an actor must not stop while its first wake-up is in flight");
@@ -156,14 +209,14 @@ async fn an_actor_stops_only_if_nothing_has_arrived() {
     assert!(!mailbox.detach(actor.get_id()));
     mailbox.wake_received();
     assert!(!mailbox.detach(actor.get_id()), "an actor must not stop while a command is waiting");
-    mailbox.drain();
+    mailbox.drain().for_each(drop);
     assert!(mailbox.detach(actor.get_id()));
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
 }
 
 #[tokio::test]
 async fn commands_outlive_their_actor() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let (first, _, ended) = actor().await;
     mailbox.attach(first.clone());
     mailbox.push(command(0));
@@ -176,12 +229,12 @@ async fn commands_outlive_their_actor() {
     assert!(!mailbox.lost(first.get_id()));
     assert_eq!(mailbox.actor().map(|actor| actor.get_id()), Some(second.get_id()));
     assert!(mailbox.detach(first.get_id()), "an actor that was replaced may stop");
-    assert_eq!(mailbox.drain().len(), 1);
+    assert_eq!(mailbox.drain().count(), 1);
 }
 
 #[tokio::test]
 async fn a_dead_actor_is_noticed_by_the_next_command() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     let (dead, _, ended) = actor().await;
     mailbox.attach(dead.clone());
     mailbox.wake_received();
@@ -193,7 +246,7 @@ async fn a_dead_actor_is_noticed_by_the_next_command() {
 
 #[tokio::test]
 async fn an_actor_that_died_before_it_was_attached_is_replaced() {
-    let mailbox = Mailbox::default();
+    let mailbox = Mailbox::new(Duration::MAX);
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
     let (dead, _, ended) = actor().await;
     dead.kill();

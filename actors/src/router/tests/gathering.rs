@@ -55,8 +55,8 @@ async fn a_gather_sends_one_request_to_each_other_node() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_are_full_when_one_group_has_most_of_their_items() {
     let cluster = Cluster::of(apart, |_| service()).await;
-    let topology = &cluster.routers[&1].meta().topology;
-    let crowd = (0..).map(|n| format!("a{n}")).filter(|name| topology.group_of("alice", "kit", name) == GroupId(1));
+    let layout = cluster.routers[&1].meta().layout();
+    let crowd = (0..).map(|n| format!("a{n}")).filter(|name| layout.owner("alice", "kit", name) == GroupId(1));
     let mut names: Vec<String> = crowd.take(130).chain((0..200).map(|n| format!("b{n}"))).collect();
     cluster.lead_some(2, |group| group.0 == 3);
     cluster.lead_some(3, |group| group.0 == 4);

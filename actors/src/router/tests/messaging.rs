@@ -42,8 +42,8 @@ async fn p9_a_caller_that_times_out_learns_that_its_call_ran_and_gets_the_reply_
     let cluster = Cluster::start().await;
     cluster.at(1, bump("a", 10)).await.unwrap();
     // The receiver is in another group than `a`, and that group has no leader for a while.
-    let topology = cluster.routers[&1].meta().topology.clone();
-    let of = |entity: &str| topology.group_of("alice", "kit", entity);
+    let layout = cluster.routers[&1].meta().layout();
+    let of = |entity: &str| layout.owner("alice", "kit", entity);
     let to = (0..).map(|n| format!("b{n}")).find(|name| of(name) != of("a")).unwrap();
     let away = of(&to);
     cluster.lead_some(0, |group| group == away);
@@ -63,8 +63,8 @@ async fn p9_a_caller_that_times_out_learns_that_its_call_ran_and_gets_the_reply_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p9_a_call_without_a_request_id_gets_its_reply_from_the_next_leader() {
     let cluster = Cluster::start().await;
-    let topology = cluster.routers[&1].meta().topology.clone();
-    let of = |entity: &str| topology.group_of("alice", "kit", entity);
+    let layout = cluster.routers[&1].meta().layout();
+    let of = |entity: &str| layout.owner("alice", "kit", entity);
     let mut payers = (0..).map(|n| format!("a{n}")).filter(|name| of(name) != of("full") && of(name) != of("b"));
     // The call enters at the old leader or at a third node, and its saga succeeds or is undone.
     for (entry, to) in [(1, "b"), (3, "full")] {

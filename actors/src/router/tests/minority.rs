@@ -37,8 +37,8 @@ async fn p22_a_cut_off_node_rejects_calls_at_once_and_sends_nothing() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p22_a_group_without_a_quorum_is_named_in_the_error_and_blocks_no_other_group() {
     let cluster = Cluster::start().await;
-    let topology = cluster.routers[&1].meta().topology.clone();
-    let of = |entity: &str| topology.group_of("alice", "kit", entity);
+    let layout = cluster.routers[&1].meta().layout();
+    let of = |entity: &str| layout.owner("alice", "kit", entity);
     let other = (0..).map(|n| format!("e{n}")).find(|name| of(name) != of("lost")).unwrap();
     cluster.state.lock().unwrap().without_quorum = [wire::ids::GroupId::META, of("lost")].into();
     let error = cluster.at(2, bump("lost", 1)).await.unwrap_err();

@@ -77,7 +77,13 @@ impl TestShard {
     pub fn in_group(group: u64) -> TestShard {
         let start = Instant::now();
         let now = Now { time: wire::Rfc3339(1_000_000_000_000), instant: start };
-        let shard = Shard::new(Arc::new(test_service::service()), GroupId(group), 4, [3; 32], "".into());
+        let shard = Shard::new(
+            Arc::new(test_service::service()),
+            GroupId(group),
+            cluster::layout::Layout::of(4),
+            [3; 32],
+            "".into(),
+        );
         let mut fixture = TestShard { shard, rows: Committed::default(), start, now, epoch: 0 };
         fixture.open();
         fixture
@@ -121,7 +127,7 @@ impl TestShard {
     }
 
     pub fn run(&mut self, commands: impl IntoIterator<Item = Command>) -> Vec<Step> {
-        self.shard.run(commands.into_iter().collect(), vec![], &self.rows, self.now, &mut || [5; 32])
+        self.shard.run(commands, vec![], &self.rows, self.now, &mut || [5; 32])
     }
 
     /// Runs one command that must become one proposal.

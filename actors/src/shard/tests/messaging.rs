@@ -64,7 +64,7 @@ impl World {
     pub fn run(&mut self, at: usize, commands: Vec<Command>, batches: Vec<IncomingBatch>) {
         let TestShard { shard, rows, now, .. } = &mut self.shards[at];
         let random = &mut self.random;
-        let steps = shard.run(commands.into(), batches, rows, *now, &mut || random.random());
+        let steps = shard.run(commands, batches, rows, *now, &mut || random.random());
         for step in steps {
             match step {
                 Step::Propose { entry, replies, .. } => self.proposed[at].push_back(Proposed { entry, replies }),

@@ -23,7 +23,8 @@ struct Site {
 impl Site {
     fn new(random: &mut StdRng) -> Site {
         let (mut fixture, key) = (TestShard::new(), random.random());
-        fixture.shard = Shard::new(Arc::new(test_service::service()), GroupId(1), 4, key, "".into());
+        fixture.shard =
+            Shard::new(Arc::new(test_service::service()), GroupId(1), cluster::layout::Layout::of(4), key, "".into());
         fixture.open();
         Site { fixture, account: format!("account-{}", random.random::<u8>()), key }
     }
@@ -40,8 +41,7 @@ impl Site {
             (command, answer)
         };
         let routed = command.entity.clone();
-        let step =
-            fixture.shard.run([command].into(), vec![], &fixture.rows, fixture.now, &mut || random.random()).pop();
+        let step = fixture.shard.run([command], vec![], &fixture.rows, fixture.now, &mut || random.random()).pop();
         let has_run = matches!(step, Some(Step::Propose { .. }));
         match step.expect("the call has a reply") {
             Step::Propose { entry, replies, .. } => fixture.settle(Proposed { entry, replies }, Settled::Applied),

@@ -9,6 +9,7 @@
 
 mod api;
 pub(super) mod paused;
+mod position;
 mod read;
 pub(super) mod replies;
 pub(crate) mod retain;
@@ -28,13 +29,14 @@ use crate::groups::view::no_leader;
 use crate::protocol::{AccountStep, GroupResult, GroupsRequest, PeerRequest};
 use crate::registry::ServiceEntry;
 use futures::{StreamExt, TryStreamExt, stream};
+use position::Position;
 use rand::Rng;
 use sdk::runtime::account_key::AccountKey;
-use sdk::runtime::cursor;
 use sdk::runtime::portable::AccountData;
 use sdk::{Bytes, Error};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use sha2::{Digest, Sha256};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::endpoint::{decode, encode};
@@ -76,6 +78,14 @@ enum Task {
     /// Extends request ids. It returns the prefixes that have records as the keys of `counted`, and further prefixes as
     /// `taken`.
     Retain(sdk::retain::RetainRequest),
+    /// Like `Import` or `ImportPaused`, in a cluster that can regroup. A retry may then divide the rows differently, so
+    /// the request id is bound to the digest of the whole request, and not to this group's part.
+    ImportPart {
+        request: ImportRequest,
+        id: String,
+        is_paused: bool,
+        digest: Bytes,
+    },
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -181,19 +191,14 @@ impl<'a> AccountTasks<'a> {
     /// Takes the step of `task` at the cursor `after`, skipping empty groups. Returns it with the next cursor.
     async fn page(&self, task: Task, after: &str) -> Result<(AccountStep, String), Error> {
         let groups: Vec<GroupId> = self.system.cluster.data_groups().collect();
-        let (mut nth, mut from): (usize, Bytes) = match after {
-            "" => Default::default(),
-            given => read_cursor(given, groups.len())?,
-        };
+        let mut position = Position::of_cursor(after, groups.len())?;
         loop {
-            let group = *groups.get(nth).ok_or_else(cursor::foreign)?;
-            let mut step = self.step(group, &task, &from).await?;
+            let (nth, from) = position.current();
+            let mut step = self.step(groups[nth], &task, &from).await?;
             let was_empty = step.next.is_none() && step.rows.is_empty() && step.counted.is_empty();
-            (nth, from) = step.next.take().map_or((nth + 1, Bytes::default()), |next| (nth, next));
-            if !was_empty || nth == groups.len() {
-                let is_last = nth == groups.len();
-                let cursor = if is_last { String::new() } else { cursor::write(&encode(&(nth, from, groups.len()))?) };
-                return Ok((step, cursor));
+            position.advance(step.next.take());
+            if !was_empty || position.is_end() {
+                return Ok((step, position.cursor()?));
             }
         }
     }
@@ -226,9 +231,18 @@ impl<'a> AccountTasks<'a> {
         // The request id is derived in the same way as the id of a handler's first call.
         let id = CallId::inner(&self.call.request_id, 0);
         let id = id.unwrap_or_else(|| CallId::generated(cluster.env.random().random())).key().to_string();
-        let task = |(group, rows)| (group, task(ImportRequest { rows, ..request.clone() }, id.clone()));
-        let tasks = rows_by_group.into_iter().map(task).collect();
-        Ok(ImportResponse { taken: self.run(tasks).await.map_err(partly_done)?.taken })
+        let digest = cluster.can_regroup().then(|| Bytes(Sha256::digest(&self.call.body).to_vec()));
+        let task = |rows| match (task(ImportRequest { rows, ..request.clone() }, id.clone()), digest.clone()) {
+            (Task::Import(request, id), Some(digest)) => Task::ImportPart { request, id, is_paused: false, digest },
+            (Task::ImportPaused(request, id), Some(digest)) => {
+                Task::ImportPart { request, id, is_paused: true, digest }
+            }
+            (task, _) => task,
+        };
+        let tasks = rows_by_group.into_iter().map(|(group, rows)| (group, task(rows))).collect();
+        // After a regrouping, all successors of a group repeat its reply.
+        let taken = BTreeSet::from_iter(self.run(tasks).await.map_err(partly_done)?.taken);
+        Ok(ImportResponse { taken: taken.into_iter().collect() })
     }
 
     /// An encryption key may be imported only if the account has no rows in the service, because the new key could not
@@ -285,6 +299,7 @@ impl<'a> AccountTasks<'a> {
                 | Task::EraseShared
                 | Task::Import(..)
                 | Task::ImportPaused(..)
+                | Task::ImportPart { .. }
                 | Task::ResumeTimers
                 | Task::ForgetReplies(_)
                 | Task::Retain(_)
@@ -295,16 +310,6 @@ impl<'a> AccountTasks<'a> {
             Some(GroupResult::AccountData(step)) => Ok(step),
             _ => Err(reasons::PANICKED.refuse(format!("group {group} sent a reply of the wrong kind"))),
         }
-    }
-}
-
-/// Returns the group's position and the key in an export's cursor. The cursor also holds the number of groups, because
-/// a restore can change that number.
-fn read_cursor(given: &str, groups: usize) -> Result<(usize, Bytes), Error> {
-    let bytes = cursor::read(given)?;
-    match decode::<(usize, Bytes, usize)>(&bytes) {
-        Ok((nth, from, written_with)) if written_with == groups => Ok((nth, from)),
-        _ => Err(cursor::foreign()),
     }
 }
 
@@ -364,9 +369,11 @@ impl GroupOperation for RunStep<'_> {
                     write::erase(system, group, call, &read::prefixes(system, account), &from, until).await?
                 }
                 Task::EraseShared => write::erase(system, group, call, &[], &from, until).await?,
-                Task::Import(request, id) => write::import(system, group, call, request, id, vec![]).await?,
-                Task::ImportPaused(request, id) => {
-                    write::import(system, group, call, request, id, paused::index_entries(request)).await?
+                Task::Import(request, id) => write::import(system, group, call, request, id, false).await?,
+                Task::ImportPaused(request, id) => write::import(system, group, call, request, id, true).await?,
+                Task::ImportPart { request, id, is_paused, digest } => {
+                    let call = Call { body: digest.0.clone().into(), ..call.clone() };
+                    write::import(system, group, &call, request, id, *is_paused).await?
                 }
                 Task::Retain(request) => retain::step(system, group, call, request, &from, until).await?,
                 Task::ResumeTimers => paused::resume(system, group, call, &from, until).await?,

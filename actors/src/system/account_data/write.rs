@@ -1,6 +1,6 @@
 //! The steps that write. Each is a command of the shard that owns the rows, and is ordered with its other commands.
 
-use super::{ImportRequest, account_call, holding, portable_service, replies};
+use super::{ImportRequest, account_call, holding, paused, portable_service, replies};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
@@ -89,16 +89,17 @@ fn find_deletions(
     Ok((step, deletions))
 }
 
-/// Writes the rows and their index entries, except for the entries in `left_out`.
+/// Writes the rows and their index entries, except for the entries of paused timers.
 pub(super) async fn import(
     system: &System,
     group: GroupId,
     call: &Call,
     request: &ImportRequest,
     id: &str,
-    left_out: Vec<Bytes>,
+    is_paused: bool,
 ) -> Result<AccountStep, Error> {
     let service = portable_service(system, &request.service)?;
+    let left_out = if is_paused { paused::index_entries(request) } else { vec![] };
     let records = replies::import(system, group, call, request).await?;
     let (holding, dry_run) = (holding(system, service, call), request.dry_run);
     let key = (!request.key.0.is_empty() && !dry_run).then(|| decode::<AccountKey>(&request.key.0)).transpose()?;

@@ -18,6 +18,7 @@ use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::error::reasons;
+use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
 /// The name of a service's audit handler. This crate does not depend on the services' types, so it calls the handler
@@ -60,8 +61,7 @@ pub(crate) async fn run(system: &System, meta: &Meta, call: CallInternal<'_>) ->
     let (found, reconciled, ended) =
         futures::future::join3(find_losses, reconcile, end_lost_sagas(system, &store)).await;
     found.and(reconciled).and(ended)?;
-    let audited = meta.rebuilds.iter().map(|(group, rebuild)| (*group, rebuild.into)).collect();
-    store.save(&AuditState { audited, emptied: state.emptied, ..AuditState::default() }).await?;
+    store.save(&AuditState::after_audit(meta, state.emptied)).await?;
     tracing::info!("the audit has finished; `commons losses` lists its findings");
     Ok(())
 }
@@ -72,9 +72,11 @@ pub(super) fn handler(service: &Service) -> Option<&Endpoint> {
 }
 
 pub(super) fn request(handler: &Endpoint, meta: &Meta, state: &AuditState, dry_run: bool) -> Result<Vec<u8>, Error> {
-    let lost: Vec<u64> = state.lost(meta).iter().map(|group| group.0).collect();
-    let emptied: Vec<u64> = state.emptied.iter().map(|group| group.0).collect();
-    let groups = meta.topology.groups;
+    // The handler numbers the serving groups from 1.
+    let layout = meta.layout();
+    let positions =
+        |groups: &BTreeSet<GroupId>| groups.iter().filter_map(|it| layout.position(*it)).collect::<Vec<_>>();
+    let (groups, lost, emptied) = (layout.count(), positions(&state.lost(meta)), positions(&state.emptied));
     (handler.request_from_json)(
         serde_json::json!({"groups": groups, "lost": lost, "emptied": emptied, "dry_run": dry_run}),
     )

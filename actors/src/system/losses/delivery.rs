@@ -1,9 +1,9 @@
-//! Waits until the messages between the shards of one service have arrived, by comparing both ends of each channel.
+//! Waits until messages have arrived, by comparing both ends of each channel.
 
 use super::store::{Store, Task};
-use crate::shard::Channels;
+use crate::shard::{Channels, SAGA};
 use crate::system::System;
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use sdk::Error;
 use std::time::Duration;
 use wire::ids::GroupId;
@@ -16,7 +16,7 @@ impl System {
     /// Implements [`sdk::Cx::wait_for_messages`].
     pub(crate) async fn wait_for_messages(&self, service: &str) {
         // If a group is unavailable or far behind, the caller continues without its messages.
-        let _ = tokio::time::timeout(WAIT_MAX, wait(self, service)).await;
+        let _ = tokio::time::timeout(WAIT_MAX, wait(self, Channels::prefixes_within(service))).await;
     }
 }
 
@@ -31,33 +31,47 @@ pub(super) async fn drain(store: &Store<'_>, service: &str) -> Result<(), Error>
     Ok(())
 }
 
-async fn wait(system: &System, service: &str) -> Result<(), Error> {
-    let sent = read_channels(system, service).await?;
+/// Waits until all messages that have been sent so far have arrived.
+pub(crate) async fn wait_for_all(system: &System) -> Result<(), Error> {
+    wait(system, Channels::prefixes()).await
+}
+
+/// Whether every message has arrived and every saga has ended. That is exact only while no rows change.
+pub(crate) async fn is_quiet(system: &System) -> Result<bool, Error> {
+    let (channel_rows, saga_rows) = (Channels::prefixes(), [vec![SAGA]]);
+    let (channels, sagas) = try_join(read_channels(system, &channel_rows), read_rows(system, &saga_rows)).await?;
+    Ok(sagas.is_empty() && channels.has_received(&channels))
+}
+
+async fn wait(system: &System, prefixes: Vec<Vec<u8>>) -> Result<(), Error> {
+    let sent = read_channels(system, &prefixes).await?;
     let (mut has_arrived, mut pause) = (sent.has_received(&sent), FIRST_PAUSE);
     while !has_arrived {
         // tidy: sleep because no event reports that a group on another node has received a message
         tokio::time::sleep(pause).await;
-        (has_arrived, pause) = (read_channels(system, service).await?.has_received(&sent), pause * 3 / 2);
+        (has_arrived, pause) = (read_channels(system, &prefixes).await?.has_received(&sent), pause * 3 / 2);
     }
     Ok(())
 }
 
-async fn read_channels(system: &System, service: &str) -> Result<Channels, Error> {
-    let groups: Vec<GroupId> = system.cluster.data_groups().collect();
-    let found = try_join_all(groups.clone().into_iter().map(|group| read_rows(system, group, service))).await?;
+async fn read_channels(system: &System, prefixes: &[Vec<u8>]) -> Result<Channels, Error> {
     let mut channels = Channels::default();
-    for (group, rows) in groups.into_iter().zip(found) {
-        rows.iter().try_for_each(|(key, value)| channels.add(group, key, value))?;
+    for (group, key, value) in read_rows(system, prefixes).await? {
+        channels.add(group, &key, &value)?;
     }
     Ok(channels)
 }
 
-async fn read_rows(system: &System, group: GroupId, service: &str) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Error> {
-    let mut rows = vec![];
-    let keep = |key: &[u8], value: &[u8]| {
-        rows.push((key.to_vec(), value.to_vec()));
-        Ok(())
+/// Reads the rows with these prefixes in all serving groups at once.
+async fn read_rows(system: &System, prefixes: &[Vec<u8>]) -> Result<Vec<(GroupId, Vec<u8>, Vec<u8>)>, Error> {
+    let read_group = |group| async move {
+        let mut rows = vec![];
+        let keep = |key: &[u8], value: &[u8]| {
+            rows.push((group, key.to_vec(), value.to_vec()));
+            Ok(())
+        };
+        Store::new(system).read(group, &Task::Scan(prefixes.to_vec()), keep).await?;
+        Ok::<_, Error>(rows)
     };
-    Store::new(system).read(group, &Task::Scan(Channels::prefixes_within(service)), keep).await?;
-    Ok(rows)
+    Ok(try_join_all(system.cluster.data_groups().map(read_group)).await?.concat())
 }

@@ -9,11 +9,11 @@
 //! | `audit` | The steps of an audit. |
 //! | `reconciliation` | The steps that restore directories and keys. `entities` and `imported_keys` do one group's part. |
 //! | `store` | The stored state and findings, and the reads and writes in each group. |
-//! | `delivery` | Waits for a service's messages with the same reads, also for streams that start from now. |
+//! | `delivery` | Waits for messages with the same reads, also for streams that start from now, and for a regrouping. |
 //! | [`offline`] | The part of a recovery that prepares the audit, while no node runs. |
 
 pub(crate) mod audit;
-mod delivery;
+pub(crate) mod delivery;
 mod entities;
 mod imported_keys;
 pub mod offline;

@@ -1,7 +1,7 @@
 //! The part of `commons recover --lost-quorum` that concerns messages and audits. It reads the recovered rows while no
 //! node runs.
 
-use super::store::{self, AuditState, HOME};
+use super::store::{self, AuditState};
 use super::{Loss, audit};
 use crate::env::{Env, SystemEnv};
 use crate::rows::{Committed, engine_error};
@@ -26,7 +26,7 @@ use wire::ids::GroupId;
 /// The changes to each group's rows.
 pub type Changes = BTreeMap<GroupId, Vec<Op>>;
 
-/// The data groups of a recovered cluster, before its node has started.
+/// The serving groups of a recovered cluster, before its node has started.
 #[derive(Clone)]
 pub struct RecoveredGroups {
     stores: BTreeMap<GroupId, ReplicaStore>,
@@ -42,7 +42,7 @@ impl RecoveredGroups {
         emptied: impl IntoIterator<Item = GroupId>,
     ) -> Result<RecoveredGroups> {
         let mut groups = RecoveredGroups { stores, meta, state: AuditState::default() };
-        groups.state = AuditState { recovered: true, ..groups.read(HOME, AuditState::read)? };
+        groups.state = AuditState { recovered: true, ..groups.read(groups.meta.layout().first(), AuditState::read)? };
         groups.state.add_emptied(&groups.meta);
         groups.state.emptied.extend(emptied);
         Ok(groups)
@@ -51,17 +51,17 @@ impl RecoveredGroups {
     /// Returns the gaps between the groups, and the changes to each group's rows that close those gaps, record them and
     /// make the node audit the cluster when it starts. A release that has no audits ignores those rows.
     pub fn reconcile(&self) -> Result<(Vec<Loss>, Changes)> {
-        let mut channels = Channels::default();
+        let (home, mut channels) = (self.meta.layout().first(), Channels::default());
         self.stores.keys().try_for_each(|group| self.read(*group, |rows| channels.read(*group, rows)))?;
         let mut rows = vec![self.state.row()?];
         let mut losses = vec![];
         for loss in channels.gaps(&channels).iter().map(audit::gap_loss) {
-            let row = self.read(HOME, |rows| store::new_row(&loss, |key| Ok(rows.get(key)?.is_some())))?;
+            let row = self.read(home, |rows| store::new_row(&loss, |key| Ok(rows.get(key)?.is_some())))?;
             losses.extend(row.is_some().then_some(loss));
             rows.extend(row);
         }
         let mut ops = channels.reconcile()?.ops;
-        ops.entry(HOME).or_default().extend(rows.into_iter().map(|(key, value)| Op::Put { key, value }));
+        ops.entry(home).or_default().extend(rows.into_iter().map(|(key, value)| Op::Put { key, value }));
         Ok((losses, ops))
     }
 
@@ -113,7 +113,7 @@ struct Reader {
 impl Reader {
     fn answer(&self, endpoint: &Endpoint, body: &[u8]) -> Result<Vec<u8>> {
         let (account, service, now) = (&self.account, self.service.name(), self.now);
-        let group_of = |entity: &str| self.groups.meta.topology.group_of(account, service, entity);
+        let group_of = |entity: &str| self.groups.meta.layout().owner(account, service, entity);
         match (self.service.run(endpoint.name), (endpoint.key_of)(body)?) {
             (Some((_, Run::Query(run))), Key::Entity(entity)) => {
                 let scope = Scope {

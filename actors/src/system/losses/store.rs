@@ -1,6 +1,6 @@
 //! The rows of audits, and the steps that read and write a group's rows for them.
 //!
-//! The rows are in the first data group. Their keys begin with [`AUDIT`] and the system service's name:
+//! The rows are in the first serving group, whose leader runs the audits. Their keys begin with [`AUDIT`] and the system service's name:
 //!
 //! | rest of the key | value |
 //! |---|---|
@@ -18,6 +18,7 @@ use crate::protocol::{AuditStep, GroupResult, GroupsRequest, PeerRequest};
 use crate::shard::{ABANDON_SAGA, Channels, RunCommand};
 use crate::system::walk::walk;
 use crate::system::{PAGE_MAX, SERVICE, System, peer_call, shard_call};
+use cluster::layout::Layout;
 use cluster::meta::Meta;
 use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::{Op, Order, Rows};
@@ -32,8 +33,6 @@ use wire::ids::{GroupId, ReplicaId};
 use wire::rpc::RequestId;
 use wire::{Bytes, Endpoint};
 
-/// The group that stores the audit's rows. Its leader runs the audits.
-pub(crate) const HOME: GroupId = GroupId(1);
 /// The key tag of the audit's rows, followed by the byte that identifies each kind of row.
 const AUDIT: u8 = 18;
 const STATE: u8 = b's';
@@ -70,18 +69,40 @@ impl AuditState {
     pub(super) fn lost(&self, meta: &Meta) -> BTreeSet<GroupId> {
         let rebuilt = |group: &GroupId| meta.rebuilds.get(group).map(|rebuild| rebuild.into);
         let is_new = |group: &GroupId| rebuilt(group).is_some_and(|into| self.audited.get(group) != Some(&into));
-        meta.topology.owners().filter(|group| self.recovered || is_new(group)).collect()
+        meta.layout().groups().filter(|group| self.recovered || is_new(group)).collect()
     }
 
     pub(crate) fn is_due(&self, meta: &Meta) -> bool {
         self.requested || !self.lost(meta).is_empty()
     }
 
-    /// Adds to `emptied` the groups whose latest rebuild had no surviving replica to copy from.
+    /// Adds to `emptied` the lost groups whose rebuild had no surviving replica to copy from. An earlier rebuild has
+    /// been added already, or happened before its group had any rows.
     pub(super) fn add_emptied(&mut self, meta: &Meta) {
-        let emptied = meta.rebuilds.iter().filter(|(_, rebuild)| rebuild.from.is_none());
-        self.emptied.extend(emptied.map(|(group, _)| *group));
+        let is_emptied = |group: &GroupId| {
+            let rebuild = meta.rebuilds.get(group);
+            rebuild.is_some_and(|rebuild| rebuild.from.is_none() && self.audited.get(group) != Some(&rebuild.into))
+        };
+        let emptied: Vec<GroupId> = meta.layout().groups().filter(is_emptied).collect();
+        self.emptied.extend(emptied);
     }
+
+    /// Returns the state after a regrouping, which begins only when no audit is due.
+    pub(crate) fn moved(&self, meta: &Meta, old: Layout, new: Layout) -> AuditState {
+        let emptied = self.emptied.iter().flat_map(|group| old.successors(*group, new)).collect();
+        AuditState::after_audit(meta, emptied)
+    }
+
+    /// Returns the state in which all rebuilds so far count as audited.
+    pub(super) fn after_audit(meta: &Meta, emptied: BTreeSet<GroupId>) -> AuditState {
+        let audited = meta.rebuilds.iter().map(|(group, rebuild)| (*group, rebuild.into)).collect();
+        AuditState { audited, emptied, ..AuditState::default() }
+    }
+}
+
+/// Reads the state of the cluster's audits.
+pub(crate) async fn state(system: &System) -> Result<AuditState, Error> {
+    Ok(Store::new(system).state().await?.unwrap_or_default())
 }
 
 fn key(kind: u8, id: &str) -> Vec<u8> {
@@ -157,20 +178,24 @@ impl<'a> Store<'a> {
         Store { system, deadline: Some(call.deadline) }
     }
 
+    fn home(&self) -> GroupId {
+        self.system.cluster.layout().first()
+    }
+
     /// Returns `None` if no audit has ever begun.
     pub(super) async fn state(&self) -> Result<Option<AuditState>, Error> {
-        let mut step = self.step(HOME, &Task::Scan(vec![key(STATE, "")]), Bytes::default()).await?;
+        let mut step = self.step(self.home(), &Task::Scan(vec![key(STATE, "")]), Bytes::default()).await?;
         step.rows.pop().map(|(_, row)| decode(&row.0)).transpose()
     }
 
     pub(super) async fn save(&self, state: &AuditState) -> Result<(), Error> {
-        self.write(HOME, Task::Save(state.clone())).await
+        self.write(self.home(), Task::Save(state.clone())).await
     }
 
     /// Returns a page of the unacknowledged losses, and the cursor of the next page.
     pub(super) async fn open_losses(&self, cursor: &str) -> Result<(Vec<Loss>, String), Error> {
         let from = Bytes([key(OPEN, cursor), vec![0]].concat());
-        let AuditStep { rows, next } = self.step(HOME, &Task::Scan(vec![key(OPEN, "")]), from).await?;
+        let AuditStep { rows, next } = self.step(self.home(), &Task::Scan(vec![key(OPEN, "")]), from).await?;
         let has_more = next.is_some() || rows.len() > PAGE_MAX as usize;
         let page = rows.iter().take(PAGE_MAX as usize).map(|(_, row)| decode(&row.0));
         let losses: Vec<Loss> = page.collect::<Result<_, _>>()?;
@@ -180,13 +205,13 @@ impl<'a> Store<'a> {
 
     pub(super) async fn record(&self, losses: &[Loss]) -> Result<(), Error> {
         for some in losses.chunks(PAGE_MAX as usize) {
-            self.write(HOME, Task::Record(some.to_vec())).await?;
+            self.write(self.home(), Task::Record(some.to_vec())).await?;
         }
         Ok(())
     }
 
     pub(super) async fn acknowledge(&self, ids: Vec<String>) -> Result<(), Error> {
-        self.write(HOME, Task::Acknowledge(ids)).await
+        self.write(self.home(), Task::Acknowledge(ids)).await
     }
 
     pub(super) async fn write(&self, group: GroupId, task: Task) -> Result<(), Error> {

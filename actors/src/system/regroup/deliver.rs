@@ -3,14 +3,16 @@
 //! The commands run at the last time that the cluster recorded. No timer fires and no handler is launched: a job
 //! launches its handler again once the cluster is resumed.
 
+use super::Services;
 use super::home::missing_service;
-use super::{Groups, Services, read, unsettled};
+use super::offline::{Groups, read, unsettled};
 use crate::clock::monotonic_now;
 use crate::env::{Env, SystemEnv};
 use crate::messaging::{IncomingBatch, MessageBatch, ShardAddress};
 use crate::rows::engine_error;
 use crate::shard::{Now, Shard, Step, has_pending_messages};
 use cluster::group::Settled;
+use cluster::layout::Layout;
 use cluster::meta::Meta;
 use cluster::runtime::{Mark, marks_in, put_mark};
 use rand::Rng;
@@ -28,6 +30,7 @@ struct Delivery<'a> {
     groups: &'a Groups,
     services: &'a Services,
     key: [u8; 32],
+    layout: Layout,
     format: Format,
     now: Now,
     shards: BTreeMap<ShardAddress, Shard>,
@@ -49,7 +52,8 @@ pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], meta: &Me
         return Err(unsettled("messages were in flight, and they can run only after the data has been migrated"));
     }
     let now = Now { time: wire::Rfc3339(latest_ns), instant: monotonic_now() };
-    let mut delivery = Delivery { groups, services, key, format: meta.active, now, shards: BTreeMap::new() };
+    let mut delivery =
+        Delivery { groups, services, key, layout: meta.layout(), format: meta.active, now, shards: BTreeMap::new() };
     senders.iter().try_for_each(|sender| delivery.shard(sender).map(drop))?;
     for _ in 0..ROUNDS_MAX {
         let mut batches = vec![];
@@ -75,7 +79,7 @@ impl Delivery<'_> {
         if !self.shards.contains_key(address) {
             let service = self.services.get(address.service.as_str());
             let service = service.ok_or_else(|| missing_service(&address.service))?.clone();
-            let mut shard = Shard::new(service, address.group, self.groups.len() as u16, self.key, "".into());
+            let mut shard = Shard::new(service, address.group, self.layout, self.key, "".into());
             shard.set_format(self.format);
             let opening = shard.open(Term(1), 1, self.now);
             commit(&mut shard, &self.groups[&address.group], opening)?;

@@ -2,15 +2,14 @@
 
 use super::Services;
 use crate::stored_name;
-use crate::system::losses::store::HOME;
 use crate::system::migration;
+use cluster::layout::Layout;
 use sdk::runtime::account_key::KEY;
 use sdk::runtime::keys;
 use sdk::runtime::portable::indexed_entity;
 use sdk::{Error, Result};
 use wire::error::reasons;
 use wire::ids::GroupId;
-use wire::slot::{SLOTS, owner};
 
 /// Where a row goes.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,19 +23,21 @@ pub(super) enum Home {
     Renumbered(GroupId),
 }
 
-/// The number of data groups before and after the change.
-pub(super) struct Layout<'a> {
-    pub old: u16,
-    pub new: u16,
+/// The layouts before and after the change.
+pub(super) struct Mapping<'a> {
+    pub old: Layout,
+    pub new: Layout,
     pub services: &'a Services,
 }
 
-impl Layout<'_> {
+impl Mapping<'_> {
     pub(super) fn successors(&self, group: GroupId) -> impl Iterator<Item = GroupId> + use<> {
-        let (slots, old, new) = (u64::from(SLOTS), u64::from(self.old), u64::from(self.new));
-        let first_slot = |group: u64| ((group - 1) * slots).div_ceil(old);
-        let (first, last) = (first_slot(group.0), first_slot(group.0 + 1) - 1);
-        (1 + first * new / slots..=1 + last * new / slots).map(GroupId)
+        self.old.successors(group, self.new)
+    }
+
+    /// Returns the home of a row that only the first group of a layout stores.
+    fn first(&self, group: GroupId) -> Result<Home> {
+        self.successors(group).next().map(Home::In).filter(|_| group == self.old.first()).ok_or_else(malformed)
     }
 
     /// Returns where a row of the old `group` goes. `docs/internals/storage.md` lists the tags of the keys.
@@ -50,8 +51,8 @@ impl Layout<'_> {
             2 => self.home(group, keys::parse_due(&service()?, key).ok_or_else(malformed)?.1),
             3 => Ok(Home::Successors),
             4 => Ok(self.home_of_record(group, key).unwrap_or(Home::Successors)),
-            // Drop the rows of message channels. All messages are delivered by now, and the new channels start at 0.
-            5..=7 | 16 | 17 => Ok(Home::Nowhere),
+            // Drop the rows of channels and sagas. All messages are delivered first, and the new channels start at 0.
+            5..=7 | 9 | 16 | 17 => Ok(Home::Nowhere),
             8 => self.successors(group).next().map(Home::Renumbered).ok_or_else(malformed),
             10 => self.home(group, keys::parse_timer(&service()?, key).ok_or_else(malformed)?.1),
             11 => {
@@ -61,8 +62,10 @@ impl Layout<'_> {
                 let Some((account, entity)) = indexed_entity(service, key) else { return Ok(Home::Nowhere) };
                 self.follow(group, &account, &name, &entity).ok_or_else(malformed)
             }
-            18 => Ok(Home::In(HOME)),
-            migration::rows::TAG if migration::rows::is_report(key) => Ok(Home::In(HOME)),
+            18 => self.first(group),
+            migration::rows::TAG if migration::rows::is_report(key) => {
+                self.successors(group).next().map(Home::In).ok_or_else(malformed)
+            }
             migration::rows::TAG => Ok(Home::Successors),
             tag => Err(reasons::STORAGE.refuse(format!("group {} has a row with the unknown tag {tag}", group.0))),
         }
@@ -70,7 +73,7 @@ impl Layout<'_> {
 
     /// Returns the new group of an entity, or `None` if `group` did not own it.
     fn follow(&self, group: GroupId, account: &str, service: &str, entity: &str) -> Option<Home> {
-        let owner_among = |groups| owner(groups, account, service, entity);
+        let owner_among = |layout: Layout| layout.owner(account, service, entity);
         (owner_among(self.old) == group).then(|| Home::In(owner_among(self.new)))
     }
 

@@ -1,12 +1,12 @@
 //! Rows that four groups wrote are moved to three groups and then to seven.
 
-use super::home::Layout;
-use super::{Groups, read, regroup, write};
+use super::offline::{Groups, read, regroup, write};
 use crate::clock::grace::STEP;
 use crate::shard::tests::fixture::{Proposed, TestShard, bump, caller, session};
 use crate::shard::{Command, ParkedFilter, ScanLimit, Shard, Step, find_parked};
 use crate::test_service::{self, AlarmRequest, FadeRequest, GiveRequest, PassRequest};
 use cluster::group::Settled;
+use cluster::layout::Layout;
 use cluster::meta::{DataKey, Meta, NodeRow, Services};
 use cluster::runtime::{Mark, mark, put_mark};
 use cluster::topology::Topology;
@@ -50,7 +50,7 @@ impl Source {
         // A saga's number is derived from the random seed, so each entity needs a different seed.
         let mut seed = [5; 32];
         seed[..entity.len()].copy_from_slice(entity.as_bytes());
-        let mut steps = shard.shard.run([command].into(), vec![], &shard.rows, shard.now, &mut || seed);
+        let mut steps = shard.shard.run([command], vec![], &shard.rows, shard.now, &mut || seed);
         let Some(Step::Propose { entry, replies, .. }) = steps.pop() else { panic!("no proposal") };
         shard.settle(Proposed { entry, replies }, Settled::Applied);
     }
@@ -71,11 +71,12 @@ fn call<R: Request>(groups: &Groups, request: R, id: RequestId) -> (R::Response,
     let fixture = TestShard::new();
     let (command, mut answer): (Command, _) = fixture.command(&request, id);
     let group = owner(groups.len() as u16, "alice", "kit", &command.entity);
-    let mut shard = Shard::new(Arc::new(test_service::service()), group, groups.len() as u16, [3; 32], "".into());
+    let mut shard =
+        Shard::new(Arc::new(test_service::service()), group, Layout::of(groups.len() as u16), [3; 32], "".into());
     shard.open(Term(1), 9, fixture.now);
     let steps = read(&groups[&group], |rows| {
         shard.settled(9, 0, Settled::Applied, Some(rows))?;
-        Ok(shard.run([command].into(), vec![], rows, fixture.now, &mut || [5; 32]))
+        Ok(shard.run([command], vec![], rows, fixture.now, &mut || [5; 32]))
     });
     let (replies, has_effects) = match steps.unwrap().remove(0) {
         Step::Propose { replies, .. } => (replies, true),
@@ -179,9 +180,12 @@ fn the_successors_of_a_group_are_exactly_the_new_owners_of_its_slots() {
         let of = |groups: u16, slot: u16| GroupId(1 + u64::from(slot) * u64::from(groups) / u64::from(SLOTS));
         let mut expected = BTreeMap::<_, BTreeSet<_>>::new();
         (0..SLOTS).for_each(|slot| _ = expected.entry(of(old, slot)).or_default().insert(of(new, slot)));
-        let layout = Layout { old, new, services: &BTreeMap::new() };
         for (group, owners) in expected {
-            assert_eq!(layout.successors(group).collect::<BTreeSet<_>>(), owners, "{old} to {new}");
+            assert_eq!(
+                Layout::of(old).successors(group, Layout::of(new)).collect::<BTreeSet<_>>(),
+                owners,
+                "{old} to {new}"
+            );
         }
     }
 }

@@ -11,9 +11,8 @@ fn small() -> Settings {
     Settings { window_bytes_max: 2_000, held_bytes_max: 40_000, promote_lag_max: 20, ..usual }
 }
 
-/// Returns a group of three in which replica 3 lags so far that it needs a snapshot. The setup stops when the leader
-/// starts to stream one.
-fn third_behind() -> (Harness, StagedSnapshot) {
+/// Returns a group of three in which replica 3 lags so far that it needs a snapshot.
+fn third_needs_snapshot() -> Harness {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
     harness.cut.insert(3);
@@ -22,6 +21,12 @@ fn third_behind() -> (Harness, StagedSnapshot) {
         harness.run();
     }
     harness.cut.clear();
+    harness
+}
+
+/// Continues [`third_needs_snapshot`] until the leader starts to stream the snapshot.
+fn third_behind() -> (Harness, StagedSnapshot) {
+    let mut harness = third_needs_snapshot();
     for at in 0..40 {
         harness.tick();
         for effect in std::mem::take(&mut harness.at(1).effects) {
@@ -49,19 +54,30 @@ fn flips(harness: &Harness, id: u64) -> usize {
     harness.stands[&id].effects.iter().filter(|effect| matches!(effect, Effect::Flip { .. })).count()
 }
 
+#[test]
+fn a_snapshot_for_a_peer_that_has_left_is_released_at_once() {
+    let mut harness = third_needs_snapshot();
+    let asked = (0..40).any(|_| {
+        harness.tick();
+        harness.at(1).effects.iter().any(|effect| matches!(effect, Effect::Build { .. }))
+    });
+    assert!(asked);
+    harness.change(1, Change::Remove(ReplicaId(3)));
+    harness.ticks(5);
+    let StateSeed { applied, applied_term, conf } = harness.at(1).state.clone();
+    assert!(!conf.contains(ReplicaId(3)));
+    let handle = SnapshotHandle { group: GROUP, id: SnapshotId(7), index: applied, term: applied_term, conf };
+    harness.give(1, Input::SnapshotBuilt(handle));
+    let is_release = |effect: &Effect| matches!(effect, Effect::Release { snapshot: SnapshotId(7), .. });
+    assert!(harness.at(1).effects.iter().any(is_release));
+}
+
 /// A peer's message that triggers a snapshot request arrives in the same batch of inputs as the built snapshot, which
 /// satisfies it. A second request would build nothing, and would block snapshots for all other peers until its
 /// deadline.
 #[test]
 fn a_snapshot_request_that_arrives_with_the_built_snapshot_starts_no_second_build() {
-    let mut harness = Harness::with(3, small());
-    harness.elect(1);
-    harness.cut.insert(3);
-    for _ in 0..40 {
-        harness.propose(1, "some text that fills the log");
-        harness.run();
-    }
-    harness.cut.clear();
+    let mut harness = third_needs_snapshot();
     let builds = |harness: &mut Harness| {
         let effects = std::mem::take(&mut harness.at(1).effects);
         effects.iter().filter(|effect| matches!(effect, Effect::Build { .. })).count()
@@ -343,14 +359,7 @@ fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
 /// A snapshot that waits in the receiver's queue counts as making progress, so it is requested only once.
 #[test]
 fn a_queued_snapshot_is_requested_once_while_it_reports_progress() {
-    let mut harness = Harness::with(3, small());
-    harness.elect(1);
-    harness.cut.insert(3);
-    for _ in 0..40 {
-        harness.propose(1, "some text that fills the log");
-        harness.run();
-    }
-    harness.cut.clear();
+    let mut harness = third_needs_snapshot();
     let mut asked = 0;
     let mut wait = |harness: &mut Harness, alive: bool| {
         for _ in 0..8 {

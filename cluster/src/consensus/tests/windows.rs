@@ -101,3 +101,16 @@ fn entries_retained_for_the_archive_survive_an_exceeded_budget_and_a_restart() {
     harness.ticks(20);
     assert!(harness.view(1).log_bytes <= BUDGET + FLOOR);
 }
+
+#[test]
+fn a_followers_log_does_not_keep_the_buffer_of_a_message_alive() {
+    let mut harness = Harness::of(2);
+    harness.elect(1);
+    harness.propose(1, "a small entry");
+    harness.sync(1);
+    let (to, message) = harness.at(1).outbox.pop().expect("the leader sends the entry");
+    let (buffer, last) = (bytes::Bytes::from(message.to_vec()), harness.view(2).last);
+    harness.give(2, Input::Message { group: GROUP, to, bytes: buffer.clone() });
+    harness.run();
+    assert!(harness.view(2).last > last && buffer.is_unique());
+}

@@ -220,7 +220,11 @@ impl PlacementController {
             plan.entry(placed.group).or_default().retain(|node| *node != placed.node);
         }
         let excluded = plan.values().flatten().filter(|node| !self.may_lead(meta, **node, now)).copied().collect();
-        let wanted = leaders(&plan, &current, &excluded);
+        let mut wanted = BTreeMap::new();
+        for groups in meta.balanced_groups() {
+            let placed = groups.iter().filter_map(|group| plan.remove_entry(group)).collect();
+            wanted.extend(leaders(&placed, &current, &excluded));
+        }
         directives.hand_over.extend(leads.into_iter().filter_map(|group| {
             let to = wanted.get(&group).filter(|to| **to != node && self.may_lead(meta, **to, now))?;
             let replica =

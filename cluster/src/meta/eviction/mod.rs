@@ -69,10 +69,18 @@ pub struct Rebuild {
 }
 
 impl Eviction {
-    /// Returns the groups that would start without any rows. Meta is never among them, because every node has a copy.
-    pub fn emptied(&self) -> impl Iterator<Item = GroupId> {
-        let empty = self.rebuilt.iter().filter(|(group, source)| **group != GroupId::META && source.replica.is_none());
-        empty.map(|(group, _)| *group)
+    /// Returns the rebuilt groups that may lose writes. `meta` must be the newest of the survivors.
+    ///
+    /// That meta may be outdated, but a switch waits until every node with a replica of the serving layout has stored
+    /// the regrouping (P45). So if it misses one, none of those replicas has survived, and their groups are returned.
+    pub fn rebuilt_with_rows(&self, meta: &Meta) -> impl Iterator<Item = (GroupId, Source)> {
+        self.rebuilt.iter().map(|(group, source)| (*group, *source)).filter(|(group, _)| meta.may_have_rows(*group))
+    }
+
+    /// Returns the groups that would lose all their rows. Meta is never among them, because every node has a copy.
+    pub fn emptied(&self, meta: &Meta) -> impl Iterator<Item = GroupId> {
+        let is_emptied = |(group, source): &(GroupId, Source)| *group != GroupId::META && source.replica.is_none();
+        self.rebuilt_with_rows(meta).filter(is_emptied).map(|(group, _)| group)
     }
 
     /// Whether a second round of surveys confirms this eviction: every survivor has recorded it, and planning it again

@@ -121,7 +121,7 @@ pub fn remedy(meta: &Meta, surveys: &[Survey]) -> Option<String> {
     let Ok(planned) = plan(meta, &silent, surveys) else { return Some(RECOVER.into()) };
     let eviction = planned?;
     let command = format!("commons remove {} --force", names(&eviction.lost, " "));
-    let emptied: Vec<String> = eviction.emptied().map(|group| group.0.to_string()).collect();
+    let emptied: Vec<String> = eviction.emptied(meta).map(|group| group.0.to_string()).collect();
     Some(match emptied.is_empty() {
         true => command,
         false => {

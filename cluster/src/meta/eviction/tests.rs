@@ -3,6 +3,7 @@
 use super::*;
 use crate::consensus::Conf;
 use crate::contact::{Contact, CutOff};
+use crate::meta::layouts::{Layouts, Regrouping};
 use crate::meta::report::Report;
 use crate::meta::tests::meta;
 use crate::meta::{controller, replication};
@@ -121,10 +122,25 @@ fn eviction_is_rejected_if_the_wrong_nodes_are_named_or_they_could_continue_alon
 }
 
 #[test]
+fn only_groups_that_may_have_rows_are_reported_as_emptied() {
+    // Groups 1, 3 and 4 are lost, which is one of each layout.
+    let mut meta = cluster(5, &[&[1], &[4], &[1], &[5], &[4], &[2], &[3], &[3]]);
+    let mut emptied = |serving, is_decided: Option<bool>| {
+        let regrouping = is_decided.map(|is_decided| Regrouping { is_decided, ..Regrouping::default() });
+        meta.layouts = Some(Layouts { serving, regrouping, ..Layouts::new(vec![1, 2, 4]) });
+        let eviction = plan(&meta, &nodes(&[4, 5]), &surveys(&meta, &[1, 2, 3])).unwrap().unwrap();
+        assert_eq!(eviction.rebuilt.len(), 3, "idle groups are rebuilt too");
+        eviction.emptied(&meta).map(|group| group.0).collect::<Vec<_>>()
+    };
+    assert_eq!([0, 1, 2].map(|serving| emptied(serving, None)), [[1], [3], [4]]);
+    assert_eq!([emptied(0, Some(false)), emptied(1, Some(true)), emptied(1, Some(false))], [[1, 3], [1, 3], [3, 4]]);
+}
+
+#[test]
 fn a_group_without_a_surviving_replica_is_reported_as_emptied() {
     let meta = cluster(5, &[&[4], &[5], &[1], &[2], &[3]]);
     let eviction = plan(&meta, &nodes(&[4, 5]), &surveys(&meta, &[1, 2, 3])).unwrap().unwrap();
-    assert_eq!(eviction.emptied().collect::<Vec<_>>(), [GroupId(1)]);
+    assert_eq!(eviction.emptied(&meta).collect::<Vec<_>>(), [GroupId(1)]);
     let next = eviction.next_meta(&meta).unwrap();
     assert!(next.version() >= meta.version() + SKIPPED && next.rebuilds[&GroupId::META].into.0 > SKIPPED);
 }

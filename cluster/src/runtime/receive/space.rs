@@ -52,6 +52,11 @@ impl SnapshotSpace {
         self.lock().reclaims_done = number;
     }
 
+    /// Returns how much can be written before the disk is low, if it has been measured.
+    pub fn spare_bytes(&self) -> Option<u64> {
+        self.left().map(|space| space.free.saturating_sub(space.low))
+    }
+
     pub(super) fn request_reclaim(&self) {
         self.lock().reclaims_requested += 1;
     }

@@ -5,6 +5,8 @@ mod node_flags;
 use actors::system::parked::ParkedRequest;
 use actors::system::{PAGE, PAGE_MAX};
 use clap::{Args, Subcommand, ValueEnum};
+use cluster::meta::layouts::AUTO;
+use cluster::topology::GROUPS_MAX;
 use cluster::trust::source::Source;
 use node_egress::Reach;
 use node_restore::location::secret_source;
@@ -180,8 +182,9 @@ pub struct Start {
     /// calls. Lost replicas are replaced at a higher rate
     #[arg(long, value_name = "SIZE", value_parser = size, default_value = "5MiB", env = "COMMONS_MOVE_RATE")]
     pub move_rate: u64,
-    /// The number of Raft groups in a new cluster; only `commons restore --groups` changes it later [default: 16]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    /// The number of Raft groups in a new cluster. With `auto`, the cluster starts with one and adds more as it grows. A
+    /// number is fixed until `commons restore --groups` changes it [default: auto]
+    #[arg(long, value_name = "N|auto", value_parser = groups)]
     pub groups: Option<u16>,
     /// The number of replicas of each group in a new cluster, once it has enough nodes [default: 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7))]
@@ -374,3 +377,12 @@ fn mcp_scope(scope: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests;
+
+/// Parses the value of `--groups`.
+pub fn groups(text: &str) -> Result<u16, String> {
+    match text.parse() {
+        Ok(groups @ 1..=GROUPS_MAX) => Ok(groups),
+        _ if text == "auto" => Ok(AUTO),
+        _ => Err(format!("give a number from 1 to {GROUPS_MAX}, or auto")),
+    }
+}

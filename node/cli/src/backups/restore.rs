@@ -25,8 +25,8 @@ pub struct Restore {
     /// The data directory to create; it must not exist, or be empty
     #[arg(long, value_name = "DIR", required_unless_present = "account")]
     data: Option<PathBuf>,
-    /// Spread the data over this number of Raft groups [default: as many as the cluster had]
-    #[arg(long, value_name = "N", requires = "data", conflicts_with = "account", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    /// Spread the data over this number of Raft groups, or with `auto` let it start in one and grow [default: as many as the cluster had]
+    #[arg(long, value_name = "N|auto", requires = "data", conflicts_with = "account", value_parser = crate::args::groups)]
     groups: Option<u16>,
     #[command(flatten)]
     in_place: Part,

@@ -1,9 +1,10 @@
-//! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain` and
+//! This module implements the operator commands `nodes`, `plan`, `moves`, `drain`, `undrain` and
 //! `doctor`. Its submodules implement `remove`, `replicas`, `clock`, `losses`, `account`, `token`, `parked` and `tree`.
 
 mod account;
 mod clock;
 mod follow;
+pub mod groups;
 mod losses;
 mod parked;
 mod remove;
@@ -31,8 +32,8 @@ use node_command::output::{Format, by_severity, show};
 use node_command::spinner::Spinner;
 use node_command::table::table;
 use node_server::admin::api::{
-    DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, GroupInfo, GroupsRequest, GroupsResponse, MoveInfo,
-    MovesRequest, MovesResponse, NodeInfo, NodesRequest, NodesResponse, PlanRequest, PlanResponse, UndrainRequest,
+    DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, MoveInfo, MovesRequest, MovesResponse, NodeInfo,
+    NodesRequest, NodesResponse, PlanRequest, PlanResponse, UndrainRequest,
 };
 use wire::Request;
 
@@ -67,36 +68,21 @@ pub async fn nodes(target: &ConnectArgs, format: Format) -> Result<(), Failure> 
     })
 }
 
-/// `commons groups`.
-pub async fn groups(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
-    let told = ask(&target.connect().await?, &GroupsRequest {}).await?;
-    show(format, &told, |GroupsResponse { groups }| {
-        let row = |group: &GroupInfo| {
-            let replicas = group.replicas.iter().map(|replica| {
-                let role = if replica.role == "voter" { String::new() } else { format!(" {}", replica.role) };
-                let lag = if replica.lag > 0 { format!(" -{}", replica.lag) } else { String::new() };
-                format!("n{}{role}{lag}", replica.node)
-            });
-            let leader = if group.leader == 0 { "none".into() } else { format!("n{}", group.leader) };
-            let name = named(group.group);
-            let replicas = replicas.collect::<Vec<_>>().join(", ");
-            vec![name, leader, group.term.to_string(), group.last.to_string(), replicas]
-        };
-        table(&["group", "leader", "term", "last", "replicas"], groups.iter().map(row))
-    })
-}
-
 /// `commons plan`.
 pub async fn plan(target: &ConnectArgs, asked: &PlanArgs, format: Format) -> Result<(), Failure> {
     let request = PlanRequest { without: asked.without.clone(), add: asked.add };
     let told = ask(&target.connect().await?, &request).await?;
     let names = |nodes: &[u64]| nodes.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(", ");
-    show(format, &told, |PlanResponse { moves }| match moves.is_empty() {
-        true => "no replicas would move".into(),
-        false => {
-            let rows =
-                moves.iter().map(|one| vec![named(one.group), or_dash(&names(&one.from)), or_dash(&names(&one.to))]);
-            table(&["group", "from", "to"], rows)
+    show(format, &told, |PlanResponse { moves, regroups_to }| {
+        let rows = moves.iter().map(|one| vec![named(one.group), or_dash(&names(&one.from)), or_dash(&names(&one.to))]);
+        let moves =
+            if moves.is_empty() { "no replicas would move".into() } else { table(&["group", "from", "to"], rows) };
+        match regroups_to {
+            0 => moves,
+            groups => format!(
+                "{moves}\n\nThe cluster would then copy its data into {groups} groups, which needs disk space for a second \
+                 copy and cannot be undone."
+            ),
         }
     })
 }

@@ -115,7 +115,7 @@ fn warning(plan: &ForceRemoveResponse) -> String {
     }
     let nodes = plan.nodes.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(", ");
     if plan.groups.is_empty() {
-        return format!("Removing {nodes} by force. Every group still has a quorum, so none loses a write.");
+        return format!("Removing {nodes} by force. Every group with data still has a quorum, so none loses a write.");
     }
     let row = |group: &RebuiltGroup| {
         let loses = match (group.last, group.group) {

@@ -112,7 +112,8 @@ async fn replace(client: &Client, group: u64, nodes: Vec<u64>) -> Result<Replica
     loop {
         // tidy: sleep because the cluster sends no event when a move ends
         tokio::time::sleep(POLL_INTERVAL).await;
-        if ask(client, &MovesRequest {}).await?.moves.iter().all(|moving| moving.group != group) {
+        let moves = ask(client, &MovesRequest {}).await?.moves;
+        if moves.iter().all(|moving| moving.group != group || moving.step == "regrouping") {
             let result = compare(client, group).await?;
             attempts += 1;
             if result.state != "failed" || attempts == ATTEMPTS {

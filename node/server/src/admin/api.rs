@@ -50,11 +50,11 @@ pub struct NodeInfo {
     /// Why the node is excluded from leading groups: `slow`, `stopping`, `full`, `clock` or `network`. Empty if it is
     /// not.
     pub yields: Vec<String>,
-    /// How many groups the node leads.
+    /// How many groups the node leads. Idle groups do not count.
     pub leads: u64,
-    /// How many replicas are assigned to the node.
+    /// How many replicas are assigned to the node. Those of idle groups do not count.
     pub replicas: u64,
-    /// How many replicas still have to move off the node.
+    /// How many replicas still have to move off the node, including those of idle groups.
     pub leaving: u64,
     /// The node's zone.
     pub zone: String,
@@ -81,6 +81,8 @@ pub struct GroupsRequest {}
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GroupsResponse {
     pub groups: Vec<GroupInfo>,
+    /// The number of groups after the next regrouping, or 0 if the cluster has none ahead of it.
+    pub next: u32,
 }
 
 /// A Raft group.
@@ -89,6 +91,8 @@ pub struct GroupsResponse {
 pub struct GroupInfo {
     /// The group's id.
     pub group: u64,
+    /// Whether the group has no data, because the cluster has not grown into it yet or has outgrown it.
+    pub idle: bool,
     /// The node that leads the group, or 0 if no leader is known.
     pub leader: u64,
     /// The leader's term.
@@ -128,6 +132,8 @@ pub struct PlanRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PlanResponse {
     pub moves: Vec<PlannedMove>,
+    /// The number of groups over which the cluster would then spread its data, or 0 if it would not regroup.
+    pub regroups_to: u32,
 }
 
 /// The planned change of one group.
@@ -152,17 +158,17 @@ pub struct MovesResponse {
     pub moves: Vec<MoveInfo>,
 }
 
-/// A replica that is being added or removed.
+/// A replica that is being added or removed, or a group whose rows are being spread over more groups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "MoveShown")]
 pub struct MoveInfo {
     /// The group's id.
     pub group: u64,
-    /// The replica's id.
+    /// The replica's id, or 0 in a regrouping.
     pub replica: u64,
-    /// The node that gains or loses the replica.
+    /// The node that gains or loses the replica, or that leads the group in a regrouping.
     pub node: u64,
-    /// One of `placed`, `snapshot`, `catching up`, `joining the voters`, `leaving` and `going`.
+    /// One of `placed`, `snapshot`, `catching up`, `joining the voters`, `leaving`, `going` and `regrouping`.
     pub step: String,
     /// The progress of the step in percent, or -1 if it cannot be measured.
     pub percent: i64,

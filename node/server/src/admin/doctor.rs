@@ -37,6 +37,7 @@ pub fn doctor(
     findings.extend(health.symptoms().into_iter().map(error));
     findings.extend([no_spare_voter(seen, health), stuck(seen, network)].concat());
     findings.extend([upgrade(seen), rotating(seen), idle(seen), unserved(seen, services)].concat());
+    findings.extend(super::regrouping::problem(&seen.meta).map(|(what, mend)| finding(WARNING, what, mend)));
     findings.extend(parked.and_then(dead_letters));
     findings.extend(health.work().problems().into_iter().map(|(what, mend)| finding(WARNING, what, mend)));
     findings.extend(health.work().closed_tables().map(|(what, mend)| finding(ERROR, what, mend)));
@@ -63,11 +64,13 @@ fn waiting_copy(survey: &Survey) -> Option<Finding> {
         silent.extend(members.filter_map(|member| survey.meta.topology.node_of(held.group, *member)));
     }
     let (node, silent) = (survey.report.node, list(silent));
-    let what =
-        format!("{node} runs on a copy of its data directory, and does not vote until it has heard from {silent}");
+    let what = format!(
+        "{node} may run on an old copy of its data directory, and does not vote until it has heard from {silent}"
+    );
     let remedy = format!(
-        "start {silent}. If {node} was only moved, and its old directory has not run since, you may instead stop it, \
-         delete the file `{}` in its data directory, and start it again",
+        "start {silent}. If a node is lost or its data is damaged, it never answers. In that case, make sure that {node} \
+         was only moved or upgraded, and has not run on another directory since. Then stop it, run `: > {}` in its data \
+         directory, and start it again",
         location::FILE
     );
     (!silent.is_empty()).then(|| finding(ERROR, what, remedy))

@@ -3,7 +3,8 @@
 use super::{NO_ANSWER, REFUSED};
 use crate::health::LINK_REMEDY;
 use crate::status::NodeStatus;
-use cluster::member::EvictError;
+use cluster::member::{EvictError, PlannedEviction};
+use cluster::meta::Meta;
 use cluster::meta::eviction::{Eviction, names};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,7 +34,7 @@ api_types! {
         pub needed: bool,
         /// The nodes that are removed.
         pub nodes: Vec<u64>,
-        /// The groups that are rebuilt.
+        /// The groups that are rebuilt, except idle ones, which have no data.
         pub groups: Vec<RebuiltGroup>,
         /// In a dry run, the milliseconds for which the nodes must still stay silent before they can be removed.
         pub wait_ms: u64,
@@ -67,20 +68,20 @@ pub(crate) async fn force_remove(
     let planned = member.plan_eviction(&named).await;
     // The plan takes every node that does not answer for lost, and so does the advice in its errors.
     let running = names(&status.health().network.unreachable, ", ");
-    if !running.is_empty() && planned != Ok(None) {
+    if !running.is_empty() && !matches!(planned, Ok(None)) {
         return Err(REFUSED.refuse(format!(
             "these nodes are running but unreachable: {running}. Nothing was changed. To lose no data, {LINK_REMEDY}. \
              To give such a node up, stop it first"
         )));
     }
-    let Some((eviction, wait)) = planned.map_err(refusal)? else {
+    let Some(PlannedEviction { eviction, meta, wait }) = planned.map_err(refusal)? else {
         return Ok(ForceRemoveResponse::default());
     };
-    let response = describe(&eviction, wait);
+    let response = describe(&eviction, &meta, wait);
     if request.dry_run {
         return Ok(response);
     }
-    let emptied: Vec<String> = eviction.emptied().map(|group| group.0.to_string()).collect();
+    let emptied: Vec<String> = eviction.emptied(&meta).map(|group| group.0.to_string()).collect();
     if !emptied.is_empty() && !request.allow_empty {
         return Err(REFUSED.refuse(format!(
             "no replica survived of these groups: {}. Nothing was changed. Restore a backup, or add --allow-empty to \
@@ -95,8 +96,8 @@ pub(crate) async fn force_remove(
     member.evict(eviction).await.map(|()| response).map_err(refusal)
 }
 
-fn describe(eviction: &Eviction, wait: Duration) -> ForceRemoveResponse {
-    let groups = eviction.rebuilt.iter();
+fn describe(eviction: &Eviction, meta: &Meta, wait: Duration) -> ForceRemoveResponse {
+    let groups = eviction.rebuilt_with_rows(meta);
     ForceRemoveResponse {
         needed: true,
         nodes: eviction.lost.iter().map(|node| node.0).collect(),

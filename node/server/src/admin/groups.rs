@@ -12,7 +12,9 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 /// Lists all groups.
 pub fn groups(seen: &Overview, network: &NetworkHealth) -> GroupsResponse {
     let departing = planning::departing(&seen.meta);
-    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, network, &departing, group)).collect() }
+    let groups = seen.meta.topology.all().map(|group| shown(seen, network, &departing, group)).collect();
+    let next = seen.meta.layouts.as_ref().and_then(|layouts| layouts.next());
+    GroupsResponse { groups, next: next.map_or(0, |next| next.count().into()) }
 }
 
 fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaId>, group: GroupId) -> GroupInfo {
@@ -29,6 +31,7 @@ fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaI
     });
     GroupInfo {
         group: group.0,
+        idle: group != GroupId::META && !seen.meta.layout().contains(group),
         leader: leader.map_or(0, |(node, _)| node.0),
         term: leader.map_or(0, |(_, report)| report.term.0),
         last: leader.map_or(0, |(_, report)| report.last.0),

@@ -13,6 +13,7 @@ mod losses;
 pub mod moves;
 pub mod nodes;
 mod plan;
+mod regrouping;
 #[cfg(test)]
 mod tests;
 pub mod upgrade;

@@ -14,11 +14,11 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 /// A replica that lags by at most this many entries counts as caught up.
 const NEAR: u64 = 64;
 
-/// Lists every replica that is being added or removed.
+/// Lists every replica that is being added or removed, and every group that is being regrouped.
 pub fn moves(seen: &Overview, network: &NetworkHealth) -> MovesResponse {
     let departing = departing(&seen.meta);
     let moves = seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, network, &departing, placed));
-    MovesResponse { moves: moves.collect() }
+    MovesResponse { moves: moves.chain(super::regrouping::moves(seen)).collect() }
 }
 
 /// Describes what keeps moves from finishing without an operator.

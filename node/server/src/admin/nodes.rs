@@ -24,7 +24,8 @@ fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaI
     let (leaving, staying): (Vec<&Placement>, Vec<_>) =
         held_here.partition(|placed| departing.contains(&placed.replica));
     let yields = heard.iter().flat_map(|heard| &heard.report.yields);
-    let leads = heard.map_or(0, |heard| heard.report.groups.iter().filter(|group| group.leads.is_some()).count());
+    let reports = heard.iter().flat_map(|heard| &heard.report.groups);
+    let leads = reports.filter(|report| report.leads.is_some() && seen.meta.may_have_rows(report.group)).count();
     NodeInfo {
         node: row.node.0,
         state: if is_unreachable(seen, network, row.node) {
@@ -36,7 +37,7 @@ fn shown(seen: &Overview, network: &NetworkHealth, departing: &BTreeSet<ReplicaI
         },
         yields: yields.map(|reason| format!("{reason:?}").to_lowercase()).collect(),
         leads: if is_dead(seen, row.node) { 0 } else { leads as u64 },
-        replicas: staying.len() as u64,
+        replicas: staying.iter().filter(|placed| seen.meta.may_have_rows(placed.group)).count() as u64,
         leaving: leaving.len() as u64,
         zone: row.zone.clone(),
         weight: row.weight,

@@ -1,6 +1,7 @@
 //! `_.Plan`, which shows what placement would change. It runs the real planner on a copy of the metadata.
 
 use super::api::{PlanRequest, PlanResponse, PlannedMove};
+use cluster::meta::layouts::Layouts;
 use cluster::meta::{DesiredState, Meta, NodeRow, Services, controller, planning};
 use std::collections::BTreeSet;
 use wire::Formats;
@@ -21,13 +22,14 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
         after.nodes.push(hypothetical_node(node, formats));
     }
     let (present, planned) = (planning::target(meta), planning::target(&after));
-    let changes = meta.topology.all().filter_map(|group| {
+    let changes = meta.topology.all().filter(|group| meta.may_have_rows(*group)).filter_map(|group| {
         let (before, then) = (BTreeSet::from_iter(&present[&group]), BTreeSet::from_iter(&planned[&group]));
         let from: Vec<u64> = before.difference(&then).map(|node| node.0).collect();
         let to: Vec<u64> = then.difference(&before).map(|node| node.0).collect();
         (!from.is_empty() || !to.is_empty()).then_some(PlannedMove { group: group.0, from, to })
     });
-    Ok(PlanResponse { moves: changes.collect() })
+    let next = after.layouts.as_ref().and_then(Layouts::next).filter(|_| after.has_outgrown_layout());
+    Ok(PlanResponse { moves: changes.collect(), regroups_to: next.map_or(0, |next| next.count().into()) })
 }
 
 /// Returns the row of a hypothetical new node, which has no zone and a weight of 1.

@@ -10,10 +10,10 @@ use tokio::time::{Instant, interval};
 const RETRY_EVERY: Duration = Duration::from_secs(1);
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
-/// Runs on a node that has started on a copy. If the node stops earlier, its next start is that of a copy again.
+/// Runs on a node whose directory may be a copy. If the node stops earlier, its next start is that of a copy again.
 pub(super) async fn settle(member: Member, backups: Agent, folder: PathBuf) {
     tracing::info!(
-        "this data directory is a copy, so its replicas compare their logs with the others before they vote"
+        "this data directory may be a copy, so its replicas compare their logs with the others before they vote"
     );
     member.copy_caught_up().await;
     // The meta leader of a clone gives its backups a new id before it answers.
@@ -26,7 +26,7 @@ pub(super) async fn settle(member: Member, backups: Agent, folder: PathBuf) {
     }
     member.settle_clone();
     match location::record(&folder) {
-        Ok(()) => tracing::info!("the copy of the data directory is up to date"),
+        Ok(()) => tracing::info!("the data directory is up to date"),
         Err(error) => tracing::error!(%error, "the data directory will count as a copy again at the next start"),
     }
 }

@@ -26,6 +26,7 @@ use cluster::consensus::Settings;
 use cluster::gossip::Gossip;
 use cluster::group::Group;
 use cluster::member::{self, Member};
+use cluster::meta::layouts::{Layouts, groups_created};
 use cluster::meta::{self, DataKey, Meta, NodeRow, Services};
 use cluster::runtime::threads::{self, OnFatal, Running};
 use cluster::runtime::{Fsync, Origin, RuntimeParts};
@@ -41,6 +42,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use storage::data_dir::location::Provenance;
 use storage::disk::Disk;
 use storage::log::{Log, Options, Recovered};
 use storage::state::Engine;
@@ -65,7 +67,7 @@ pub struct NodeParts {
     /// node's Raft votes.
     pub is_new: bool,
     /// Whether the data directory is a copy (P44).
-    pub is_copy: bool,
+    pub provenance: Provenance,
     /// The cached cluster metadata, or `None` if this node creates the cluster.
     pub kept: Option<CachedMeta>,
     /// The cluster token, which every node accepts.
@@ -180,7 +182,7 @@ impl Opened {
         let settings = Settings {
             boot: node_parts.incarnation.0,
             seed: random.random(),
-            is_copy: node_parts.is_copy,
+            is_copy: node_parts.provenance.may_be_old(),
             window_bytes_max: WINDOW_BYTES_MAX,
             archive_start_hold: std::time::Duration::from_secs(30),
             ..limits
@@ -188,7 +190,7 @@ impl Opened {
         let started = Instant::now();
         let origin = match &node_parts.kept {
             Some(cached) => Origin::Joined(cached.meta.topology.groups),
-            None if node_parts.is_new => Origin::Founded(node_parts.groups),
+            None if node_parts.is_new => Origin::Founded(groups_created(node_parts.groups)),
             // The node created a cluster but stopped before caching its metadata. Anything that is missing now counts
             // as data loss.
             None => Origin::Joined(0),
@@ -246,7 +248,7 @@ impl Opened {
         let (agent, groups) = backups::agent(identity, seats(&running), &member, &network, backup_clock.clone());
         let _ = incoming.backup.set(agent.clone());
         let settle_copy = || tokio::spawn(copied::settle(member.clone(), agent.clone(), node_parts.folder.clone()));
-        let settling_copy = node_parts.is_copy.then(settle_copy);
+        let settling_copy = node_parts.provenance.may_be_old().then(settle_copy);
         let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();
         let others = PeerClient { me: node, network: network.clone(), member: member.clone(), jump_file, last_format };
         let resources = sdk::Resources::default();
@@ -361,7 +363,7 @@ impl NodeParts {
             cluster: self.cluster,
             me,
             floor,
-            is_copy: self.is_copy,
+            provenance: self.provenance,
             engine: self.engine.clone(),
             token: self.token.clone(),
             meta: Arc::new(cached.meta),
@@ -422,10 +424,10 @@ async fn found(
     let group = running.handles.get(&GroupId::META).ok_or_else(missing)?;
     let store = running.stores.get(&GroupId::META).ok_or_else(missing)?;
     let now_ns = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as i64;
-    let topology =
-        Topology { replication: node_parts.replication, ..Topology::founded(node_parts.node, node_parts.groups) };
+    let founded = Topology::founded(node_parts.node, groups_created(node_parts.groups));
+    let topology = Topology { replication: node_parts.replication, ..founded };
     let key = DataKey::founding(random.random(), me.formats.newest, &node_parts.keyring);
-    let meta = Meta::founding(me.clone(), topology, key);
+    let meta = Meta { layouts: Layouts::created_with(node_parts.groups), ..Meta::founding(me.clone(), topology, key) };
     meta::bootstrap(group, store, &meta, random.random(), now_ns).await
 }
 

@@ -183,6 +183,10 @@ impl Peers for PeerClient {
         self.last_format <= Format::V6
     }
 
+    fn spare_disk_bytes(&self) -> Option<u64> {
+        self.member.spare_disk_bytes()
+    }
+
     fn disk_full(&self, group: GroupId) -> Option<Error> {
         let room = self.member.room();
         if !room.refuses(group) {

@@ -225,6 +225,10 @@ impl Schedule {
             return Ok(());
         }
         self.archive.begun(&target.location).await;
+        // During that wait another node may have become the leader, or the former leader may have completed its backup.
+        if self.meta_group.leading().is_none() || self.meta.borrow().backups.scheduled_ns != scheduled_ns {
+            return Ok(());
+        }
         let name =
             manifest::new_name(self.clock.now_ns(), rand::random()) + if is_extra { manifest::AFTER_GAP } else { "" };
         let options = create::Options { name, full: false, scheduled: !is_extra };

@@ -18,6 +18,7 @@ use backup::manifest::Manifest;
 use backup::read::{Downloaded, Unlocked};
 use backup::store::Store;
 use cluster::meta::eviction::SKIPPED;
+use cluster::meta::layouts::{AUTO, groups_created};
 use cluster::meta::{self, Backups, DataKey, LastBackup, Meta, MetaError, NodeRow, Services};
 use cluster::runtime::{CopiedReplica, SoleReplica};
 use cluster::trust::source::Source;
@@ -228,8 +229,8 @@ async fn build(
 ) -> Result<(ClusterId, NodeId, wire::Format), RestoreError> {
     // The rows need their replica ids before the log is read, and the log may show that the original used more ids.
     let floor = ReplicaId(base.topology.next_replica.0 + if route.log_bytes() > 0 { SKIPPED } else { 0 });
-    let regroup = regroup.filter(|regroup| regroup.groups != base.topology.groups);
-    let groups = regroup.map_or(base.topology.groups, |regroup| regroup.groups);
+    let regroup = regroup.filter(|regroup| regroup.groups == AUTO || regroup.groups != base.groups_option());
+    let groups = regroup.map_or(base.topology.groups, |regroup| groups_created(regroup.groups));
 
     let mut folder = DataDir::open(draft, formats::known()).map_err(unwritable)?;
     fs::DirBuilder::new().mode(0o700).create(folder.state()).map_err(unwritable)?;
@@ -258,8 +259,7 @@ async fn build(
         return Err(unwritable(format!("over {SKIPPED} replicas were created after this backup; name a later one")));
     }
     if let Some(regrouping) = regrouping {
-        regrouping.finish(&meta, &mut replicas, backup.header.data_key)?;
-        meta.rebuilds.clear();
+        regrouping.finish(&mut meta, &mut replicas, backup.header.data_key)?;
     }
     (meta.topology.groups, meta.topology.next_replica) = (groups, floor);
     let (cluster, node) = (ClusterId(rand::random()), renew(&mut meta, backup));

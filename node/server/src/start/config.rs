@@ -21,7 +21,7 @@ pub struct Config {
     pub public_url: Option<String>,
     /// The TLS certificate and key files. If they are set, the `http` listener accepts only TLS.
     pub tls: Option<http::tls::Files>,
-    /// The number of groups, if this node creates a new cluster.
+    /// The number of groups, if this node creates a new cluster. With 0, the cluster starts with one and grows.
     pub groups: u16,
     /// The number of replicas of each group, if this node creates a new cluster. It is reached once the cluster has
     /// that many nodes.

@@ -80,8 +80,8 @@ fn open(
         // empty engines as the start of a new cluster.
         return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
     }
-    let is_copy = location::is_copy(&config.data)?;
-    if !is_copy {
+    let provenance = location::provenance(&config.data)?;
+    if !provenance.may_be_old() {
         location::record(&config.data)?;
     }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
@@ -95,7 +95,7 @@ fn open(
         node: identity.node,
         incarnation: identity.incarnation,
         is_new: !identity.complete,
-        is_copy,
+        provenance,
         kept: cached,
         token,
         groups: config.groups,

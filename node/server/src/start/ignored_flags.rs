@@ -3,6 +3,7 @@
 use super::{Config, Options};
 use cluster::member::Member;
 use cluster::meta::Meta;
+use cluster::meta::layouts::AUTO;
 
 /// The flags about a cluster's creation that the operator has given.
 pub struct Given {
@@ -44,9 +45,10 @@ impl Given {
     fn ignored(&self, &Actual { groups, replication, nodes }: &Actual) -> Vec<String> {
         let mut warnings = Vec::new();
         if let Some(given) = self.groups.filter(|given| *given != groups) {
+            let given = if given == AUTO { "auto".into() } else { given.to_string() };
+            let actual = if groups == AUTO { "adds groups as it grows".into() } else { format!("has {groups} groups") };
             warnings.push(format!(
-                "ignoring --groups {given}: the cluster has {groups} groups, and only `commons restore --groups` \
-                 changes that"
+                "ignoring --groups {given}: the cluster {actual}, and only `commons restore --groups` changes that"
             ));
         }
         if let Some(given) = self.replication.filter(|given| *given != replication) {
@@ -74,7 +76,7 @@ impl Given {
 
 impl Actual {
     fn of(meta: &Meta) -> Actual {
-        Actual { groups: meta.topology.groups, replication: meta.topology.replication, nodes: meta.nodes.len() }
+        Actual { groups: meta.groups_option(), replication: meta.topology.replication, nodes: meta.nodes.len() }
     }
 }
 

@@ -199,7 +199,9 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     let has_tls = config.tls.is_some() || options.https.is_some();
     let tls = has_tls.then(|| http::tls::Tls::new(config.tls.clone(), domains.clone()));
     let tls = tls.transpose().map_err(StartError::Tls)?;
-    old_peers::check(&config.data).await?;
+    if let Some(address) = old_peers::find(&config.data).await {
+        return Err(StartError::OldPeer(address));
+    }
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();

@@ -113,10 +113,12 @@ impl Observer {
         sheet.0.register("node", "The version, node id and cluster id of this node", Info::new(labels));
         sheet.gauge("uptime_seconds", "Time since this node started", self.started.elapsed().as_secs());
         sheet.gauge("ready", "1 while /readyz answers 200", status.ready().is_ok().into());
-        let led = status.handles.values().filter(|handle| handle.leading().is_some());
-        sheet.gauge("groups_led", "Groups that this node leads", led.count() as u64);
-        let replicas = status.slots.values().filter(|slot| slot.get().is_some());
-        sheet.gauge("replicas", "Replicas on this node", replicas.count() as u64);
+        let meta = status.member.meta().borrow().clone();
+        let led =
+            status.handles.iter().filter(|(group, handle)| handle.leading().is_some() && meta.may_have_rows(**group));
+        sheet.gauge("groups_led", "Groups that this node leads, without idle ones", led.count() as u64);
+        let replicas = status.slots.iter().filter(|(group, slot)| slot.get().is_some() && meta.may_have_rows(**group));
+        sheet.gauge("replicas", "Replicas on this node, without those of idle groups", replicas.count() as u64);
         let offsets = self.nodes().into_iter().filter_map(|node| status.member.clock_offset_ms(node));
         let offset = offsets.map(i64::unsigned_abs).max().unwrap_or(0) as f64 / 1000.0;
         let lag = self.router.clock().lag().map_or(0.0, |lag| lag.behind.as_secs_f64());
@@ -251,12 +253,16 @@ fn cluster(sheet: &mut Sheet, overview: &Overview, network: &NetworkHealth) {
     sheet.gauges("cluster_nodes", "Nodes of the cluster, by state", "state", states.into());
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
     sheet.gauge("cluster_leaderless_groups", "Groups without a leader", leaderless as u64);
+    let serving = overview.meta.layout().count();
+    sheet.gauge("cluster_serving_groups", "Groups that hold the cluster's data", u64::from(serving));
+    let percent = overview.meta.regrouping().map_or(0, |regrouping| regrouping.percent.max(1));
+    sheet.gauge("cluster_regrouping_percent", "The progress of a regrouping, or 0 without one", u64::from(percent));
     let lag = groups.iter().flat_map(|group| &group.replicas).filter(|replica| replica.role == "voter");
     let lag = lag.fold(0, |most, replica| replica.lag.max(most));
     sheet.gauge("cluster_lag_entries", "The largest number of entries by which a voter lags its leader", lag as u64);
     sheet.gauge(
         "cluster_moves",
-        "Replicas that are being added or removed",
+        "Replicas that are being added or removed, and groups whose rows are being spread",
         admin::moves::moves(overview, network).moves.len() as u64,
     );
 }

@@ -85,7 +85,7 @@ pub async fn start(folder: &Path, stop: Stop) -> (Assembled, SocketAddr, SocketA
         node: identity.node,
         incarnation: Incarnation(1),
         is_new: true,
-        is_copy: false,
+        provenance: storage::data_dir::location::Provenance::Original,
         kept: None,
         token: OPERATOR_TOKEN.into(),
         groups: 2,

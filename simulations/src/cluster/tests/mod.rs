@@ -24,6 +24,7 @@ mod mutants;
 mod old_disks;
 mod partial_partitions;
 mod planned_moves;
+mod regrouping;
 mod replacement;
 mod replication;
 mod seeds;

@@ -94,6 +94,28 @@ fn a_restored_and_a_lagging_node_wait_for_the_third_and_lose_no_write() {
 }
 
 #[test]
+fn a_copy_does_not_wait_for_a_replica_whose_predecessor_cannot_leave_without_it() {
+    let scenario = |mutant: Option<RecoveryMutant>| {
+        let (mut world, [_, copied, replaced]) = three_nodes(0);
+        mutant.into_iter().for_each(|mutant| world.remove_rule(mutant));
+        let (backup, node) = (world.copy_disk(copied), world.row(replaced).node);
+        world.restore(copied, backup, 8_000 * MS);
+        run_for_ms(&mut world, 4_000);
+        assert!(world.script(move |meta| {
+            let old = meta.topology.of(GROUP).find(|placed| placed.node == node).ok_or("no replica")?.replica;
+            meta.topology.retire(old);
+            meta.topology.place(GROUP, node);
+            Ok(())
+        }));
+        run_for_ms(&mut world, 3_000);
+        world.heal()
+    };
+    scenario(None).expect("the replica is replaced");
+    let why = scenario(Some(RecoveryMutant::AddLearnerEarly)).expect_err("the copy must wait for ever");
+    assert!(why.contains("converge"), "{why}");
+}
+
+#[test]
 fn random_runs_start_nodes_from_old_copies() {
     let restored = |seed| {
         let plan = Plan { nodes: 3 + seed as usize % 3, copy_every_ms: 500, faulty_ms: 20_000, ..Plan::of(seed) };

@@ -46,7 +46,8 @@ impl Wallets {
     fn new() -> Wallets {
         let now = Now { time: wire::Rfc3339(1 << 60), instant: tokio::time::Instant::now().into_std() };
         let open = |group| {
-            let mut shard = Shard::new(Arc::new(service()), GroupId(group), 2, [3; 32], "".into());
+            let mut shard =
+                Shard::new(Arc::new(service()), GroupId(group), cluster::layout::Layout::of(2), [3; 32], "".into());
             shard.open(Term(1), 1, now);
             shard.settled(1, 0, Settled::Applied, Some(&NoRows)).unwrap();
             (shard, Delta::default())

@@ -31,20 +31,19 @@ pub fn answer(ingress: &IngressState, caller: &Caller, is_tunnel: bool, call: &C
     }
 }
 
-/// Extracts the topology from the status: its version, the number of data groups, their known leaders, and the
-/// addresses of the nodes, including those known only from gossip. The result also names the answering node and the
-/// caller's account.
+/// Extracts the topology from the status: its version, the number of serving groups, their known leaders, and the
+/// addresses of the nodes, including those known only from gossip. The groups are numbered from 1, as the slot hash
+/// numbers them. The result also names the answering node and the caller's account.
 fn topology(status: &Value, me: u64, account: &str) -> Value {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
-    // Skip group 0, the meta group, which is not a data group.
-    let data_groups = list("groups").iter().filter(|group| group["id"] != json!(0));
+    let data_groups = list("groups").iter().filter(|group| group["serves"] == true);
     let names = ["id", "listen", "state", "services"];
     let nodes =
         list("nodes").iter().map(|node| names.iter().map(|name| (*name, node[name].clone())).collect::<Value>());
     json!({
         "version": status["topology_version"],
         "groups": data_groups.clone().count(),
-        "leaders": data_groups.map(|group| json!({"group": group["id"], "node": group["leader"]})).collect::<Vec<_>>(),
+        "leaders": data_groups.zip(1..).map(|(group, position)| json!({"group": position, "node": group["leader"]})).collect::<Vec<_>>(),
         "nodes": nodes.collect::<Vec<_>>(),
         "heard": list("heard"),
         "node": me,
@@ -60,7 +59,10 @@ mod tests {
     fn the_topology_contains_only_the_status_fields_that_clients_need() {
         let status = json!({
             "topology_version": 9, "rows": 5,
-            "groups": [{"id": 0, "leader": 1}, {"id": 1, "leader": 2, "applied": 7}, {"id": 2, "leader": null}],
+            "groups": [
+                {"id": 0, "leader": 1}, {"id": 1, "leader": 1, "serves": false},
+                {"id": 2, "leader": 2, "applied": 7, "serves": true}, {"id": 3, "leader": null, "serves": true},
+            ],
             "nodes": [{"id": 1, "listen": "a:7070", "state": "alive", "zone": "z", "services": ["cache"]}],
             "heard": ["b:7070"],
         });

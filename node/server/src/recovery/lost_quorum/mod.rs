@@ -19,7 +19,7 @@ use actors::env::{Env, SystemEnv};
 use actors::system::losses::Loss;
 use actors::system::losses::offline::RecoveredGroups;
 use cluster::meta::{self, BackupHealth, DataKey, Meta, MetaError, Origin};
-use cluster::runtime::{CopiedReplica, Fatal, OpenError, SoleReplica, SurvivingReplica, surviving_replicas};
+use cluster::runtime::{CopiedReplica, Fatal, OpenError, Phase, SoleReplica, SurvivingReplica, surviving_replicas};
 use cluster::trust::file::{self as secrets, FILE, Secrets};
 use cluster::trust::source::Source;
 use cluster::trust::{Keyring, Secret};
@@ -216,7 +216,7 @@ impl Plan {
         let saved = saved.unwrap_or_else(|| self.secrets.current.key_id().to_string());
         meta.backup_health = BackupHealth::of_new_cluster(origin, saved);
         let draft = self.folder.draft()?;
-        let (heirs, losses) = self.copy(&draft.state(), cluster, node, &meta, services)?;
+        let (heirs, losses) = self.copy(&draft.state(), cluster, node, &mut meta, services)?;
         let options = Options::new(cluster, node).create(random.random());
         let (mut log, _) = Log::open(disk(draft.log())?, &options)?;
         let batch = LogBatch { appends: heirs.iter().map(SoleReplica::log).collect() };
@@ -244,7 +244,7 @@ impl Plan {
         state: &Path,
         cluster: ClusterId,
         node: NodeId,
-        meta: &Meta,
+        meta: &mut Meta,
         services: &[Service],
     ) -> Result<(Vec<SoleReplica>, Vec<Loss>), RecoverError> {
         let engine = Rocks::open(state, Presence::MayCreate, &Settings::default()).map_err(StartError::from)?;
@@ -258,8 +258,14 @@ impl Plan {
             });
         }
         let unreadable = |error: wire::Error| RecoverError::Lanes(error.to_string());
-        let stores = copied.iter().filter(|it| it.group != GroupId::META).map(|it| (it.group, it.store.clone()));
-        let emptied = meta.topology.owners().filter(|group| self.of(*group).is_none());
+        // The survivor's copy of meta may lack the decision of a regrouping that its groups have carried out (P45).
+        for replica in &copied {
+            let phase = replica.store.view(Phase::of).map_err(Fatal::from)?;
+            meta.layouts.iter_mut().for_each(|layouts| layouts.learn_decision(replica.group, phase));
+        }
+        let layout = meta.layout();
+        let stores = copied.iter().filter(|it| layout.contains(it.group)).map(|it| (it.group, it.store.clone()));
+        let emptied = layout.groups().filter(|group| self.of(*group).is_none());
         let groups = RecoveredGroups::new(stores.collect(), meta.clone(), emptied).map_err(unreadable)?;
         let (gaps, mut changes) = groups.reconcile().map_err(unreadable)?;
         // This is only a preview. The node audits these rows again when it starts, so a failure here must not prevent

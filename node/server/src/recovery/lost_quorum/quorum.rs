@@ -28,7 +28,7 @@ pub fn left(meta: &Meta, known: &BTreeMap<GroupId, Vec<Conf>>, there: &BTreeSet<
     };
     match (decides(GroupId::META), there.len()) {
         (false, _) => Left::Nothing,
-        (true, 0 | 1) if meta.topology.owners().all(decides) => Left::OfAll,
+        (true, 0 | 1) if meta.topology.data_groups().all(decides) => Left::OfAll,
         // The lost nodes held the quorum of some group, and this is the only node left that could recreate the group.
         (true, 0 | 1) => Left::Nothing,
         (true, _) => Left::OfMeta,
@@ -70,6 +70,7 @@ mod tests {
             data_key: DataKey::Plain([0; 32]),
             active: Default::default(),
             founded: None,
+            layouts: None,
             rotation,
             backups: Default::default(),
             backup_health: Default::default(),
