@@ -6,13 +6,14 @@ use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-const ONLY_WHEN_NAMED: &[&str] = &["dbimport", "dbref", "dbsize", "many", "features", "actorsize", "vectorhnsw"];
+const ONLY_WHEN_NAMED: &[&str] =
+    &["dbimport", "dbref", "dbsize", "many", "features", "regroup", "actorsize", "vectorhnsw"];
 
 /// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate, workerd, PocketBase, SQLite and nginx on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `features`, `actorsize` and `vectorhnsw`
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `features`, `regroup`, `actorsize` and `vectorhnsw`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(vectors::NAMES).chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
@@ -45,7 +46,7 @@ pub struct Args {
     /// The directory for the stores' temporary data; it must be on a disk, not in memory
     #[arg(long, value_name = "DIR", default_value = std::env::temp_dir().into_os_string())]
     pub data: PathBuf,
-    /// The number of Raft groups in a Commons cluster, instead of the default
+    /// The number of Raft groups in a Commons cluster, instead of the default; 0 stands for `auto`
     #[arg(long)]
     pub groups: Option<u16>,
     /// Compare with another build of Commons instead of the other stores, to measure a change

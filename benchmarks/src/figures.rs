@@ -10,7 +10,7 @@ use crate::report::{Figure, figure, median};
 use crate::stores::watchers::{USERS, Watchers};
 use crate::stores::{Commons, Store};
 use crate::{Bench, compare, curves, database, flood, functions, restore, sizes, stall, timers};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -23,6 +23,9 @@ pub const NAMES: &[&str] = &[
     "tenfold",
     "flood",
     "stall",
+    "groups",
+    "bulk",
+    "regroup",
     "timers",
     "gather",
     "streams",
@@ -57,6 +60,9 @@ pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>
         "commits" => crate::commits::run(bench, binary).await,
         "trigger" => crate::trigger::run(bench, binary).await,
         "stall" => stall::run(bench, binary).await,
+        "groups" => crate::groups::costs(bench, binary).await,
+        "bulk" => crate::groups::bulk(bench, binary).await,
+        "regroup" => crate::regroup::run(bench, binary).await,
         "timers" => timers::run(bench, binary).await,
         "functions" => functions::run(bench, binary).await,
         "endpoint" => crate::endpoint::run(bench, binary).await,
@@ -112,6 +118,11 @@ async fn percent_of_a_core(bench: &Bench, ours: &Commons, length: Duration) -> f
 async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let (mut ours, mut longest) = (Commons::start(bench, binary, 3).await?, Duration::ZERO);
     for round in 0..bench.args.rounds {
+        // Each round kills the leader of another group, if there are several.
+        let groups = ours.client(&ours.token).await?.call_json("_", "Groups", &serde_json::json!({})).await?;
+        let serving = groups["groups"].as_array().into_iter().flatten().skip(1).filter(|group| group["idle"] != true);
+        let leader = serving.cycle().nth(round).and_then(|group| group["leader"].as_str()?.parse::<usize>().ok());
+        let victim = leader.and_then(|node| node.checked_sub(1)).context("a group has no leader")?;
         let mut writers = ours.rpc(256, &ours.token).await?;
         // With this many keys, every group gets some of the writes.
         let mut write = async || {
@@ -120,18 +131,18 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         };
         write().await?;
         let killed = Instant::now();
-        ours.nodes[round % 3].process.kill();
+        ours.nodes[victim].process.kill();
         write().await?;
         longest = longest.max(killed.elapsed());
         // The killed node's last status report stays valid for a while, and makes the cluster look settled. Without
         // this wait, the next round would kill a second node before the first is back.
         until(async || {
-            let leading = ours.leads().await?.into_iter().filter(|leads| *leads > 0).count();
-            ensure!(leading < 3, "the killed node still counts as a leader");
+            let nodes = ours.client(&ours.token).await?.call_json("_", "Nodes", &serde_json::json!({})).await?;
+            ensure!(nodes["nodes"][victim]["state"] == "dead", "the killed node still counts as running");
             Ok(())
         })
         .await?;
-        ours.nodes[round % 3].process.restart()?;
+        ours.nodes[victim].process.restart()?;
         ours.settled().await?;
     }
     let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.args.rounds);

@@ -70,7 +70,6 @@ struct Sides {
     sqlite: Sqlite,
     pocketbase: PocketBase,
     user: String,
-    access_token: String,
     count: u64,
     /// The directory of the CSV file, the export and the backup.
     folder: PathBuf,
@@ -81,12 +80,12 @@ impl Sides {
     async fn start(bench: &Bench, binary: &Path, count: u64) -> Result<Sides> {
         let ours = Commons::start(bench, binary, 1).await?;
         ours.push(bench, PROJECT, &[]).await?;
-        let (user, access_token) = records::sign_up(&ours).await?;
+        let (user, _) = records::sign_up(&ours).await?;
         let folder = bench.scratch.folder("many")?.canonicalize()?;
         let mut sqlite = Sqlite::open(&folder.join("app.db"))?;
         sqlite.run(SCHEMA)?;
         let pocketbase = PocketBase::start(bench, &user).await?;
-        Ok(Sides { ours, sqlite, pocketbase, user, access_token, count, folder, figures: vec![] })
+        Ok(Sides { ours, sqlite, pocketbase, user, count, folder, figures: vec![] })
     }
 
     fn report(&mut self, what: String, value: f64) {
@@ -153,7 +152,9 @@ impl Sides {
             let peer = if read.is_end_user { self.pocketbase.as_user() } else { self.pocketbase.as_superuser() };
             peers.push(("PocketBase", call.expecting(answer, expected).cpu_ms(peer, 1, length).await?));
         }
-        let token = if read.is_end_user { &self.access_token } else { &self.ours.account_token };
+        // With a million records, a run takes longer than an access token lasts.
+        let access_token = records::sign_in(&self.ours).await?;
+        let token = if read.is_end_user { &access_token } else { &self.ours.account_token };
         let (call, answer) = read.ours;
         let ours = call.expecting(answer, expected).cpu_ms(Server::of(&self.ours, token), 1, length).await?;
         self.compare(read.what, ours, &peers);

@@ -111,7 +111,8 @@ impl Commons {
     pub async fn add_node(&mut self, bench: &Bench) -> Result<()> {
         let (folder, http, listen) = (bench.scratch.folder("commons")?, free_address()?, free_address()?);
         let mut words = format!("start --data data --http {http} --listen {listen} {}", self.flags);
-        words.extend(self.groups.map(|groups| format!(" --groups {groups}")));
+        let groups = self.groups.map(|groups| if groups == 0 { "auto".into() } else { groups.to_string() });
+        words.extend(groups.map(|groups| format!(" --groups {groups}")));
         let proxy = match self.round_trip {
             Some(round_trip) => Some(DelayingProxy::start(listen, round_trip).await?),
             None => None,
@@ -146,11 +147,14 @@ impl Commons {
         .await
     }
 
-    /// Returns the number of groups that each node leads.
+    /// Returns the number of groups that each node leads, without those that have no data.
     pub async fn leads(&self) -> Result<Vec<u64>> {
-        let reply = self.client(&self.token).await?.call_json("_", "Nodes", &json!({})).await?;
-        let nodes = reply["nodes"].as_array().into_iter().flatten();
-        Ok(nodes.filter_map(|node| node["leads"].as_str()?.parse().ok()).collect())
+        let client = self.client(&self.token).await?;
+        let nodes = client.call_json("_", "Nodes", &json!({})).await?;
+        let groups = client.call_json("_", "Groups", &json!({})).await?;
+        let in_use = || groups["groups"].as_array().into_iter().flatten().filter(|group| group["idle"] != true);
+        let led_by = |node: &Value| in_use().filter(|group| group["leader"] == node["node"]).count() as u64;
+        Ok(nodes["nodes"].as_array().into_iter().flatten().map(led_by).collect())
     }
 
     /// Creates an account, and returns a token for all services.

@@ -32,9 +32,18 @@ pub struct Records {
 pub async fn sign_up(commons: &Commons) -> Result<(String, String)> {
     let unlimited = json!({"key": "end_users.calls_per_second", "value": "0"});
     commons.client(&commons.token).await?.call_json("_", "SetSetting", &unlimited).await?;
+    authenticate(commons, "SignUp").await
+}
+
+/// Returns a new access token for the user of [`sign_up`].
+pub async fn sign_in(commons: &Commons) -> Result<String> {
+    Ok(authenticate(commons, "SignIn").await?.1)
+}
+
+async fn authenticate(commons: &Commons, endpoint: &str) -> Result<(String, String)> {
     let request = json!({"email": "ann@example.com", "password": "a long password"});
-    let reply = commons.client(&commons.account_token).await?.call_json("user", "SignUp", &request).await?;
-    let text = |value: &Value| value.as_str().map(String::from).context("the reply of SignUp is incomplete");
+    let reply = commons.client(&commons.account_token).await?.call_json("user", endpoint, &request).await?;
+    let text = |value: &Value| value.as_str().map(String::from).context("the reply lacks the user or the token");
     Ok((text(&reply["user"]["id"])?, text(&reply["access_token"])?))
 }
 
