@@ -242,11 +242,6 @@ impl Ledger {
         self.replicas.values().flat_map(|log| log.extents()).map(|extent| extent.segment).min()
     }
 
-    /// Returns the number of live entries.
-    pub(super) fn live(&self) -> u64 {
-        self.replicas.values().map(|log| log.last - log.start.index.0).sum()
-    }
-
     /// Returns the number of live entries in a segment.
     pub(super) fn live_in(&self, segment: u64) -> u64 {
         let extents = self.replicas.values().flat_map(|log| log.extents());

@@ -46,6 +46,7 @@ mod scan;
 mod segment;
 #[cfg(test)]
 mod tests;
+mod usage;
 mod varint;
 mod writer;
 

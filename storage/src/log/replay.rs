@@ -1,6 +1,6 @@
 //! Replay, which reads every write group of every segment, oldest first, to rebuild the log's content.
 
-use super::batch::ReplicaAppend;
+use super::batch::{Entry, ReplicaAppend};
 use super::content::Content;
 use super::damage::{Damage, DamageKind};
 use super::error::OpenError;
@@ -10,16 +10,22 @@ use super::page::{PAGE, PagePosition, WriteGroupKind};
 use super::record::{self, Record, Unreadable};
 use super::scan::{End, ScanError, SegmentInfo, WriteGroup, salvage, scan};
 use super::segment::{self, Loaded};
+use super::usage::Usage;
 use crate::disk::{Disk, File};
 use std::collections::BTreeMap;
 use wire::ids::{Index, ReplicaId};
 
 /// A segment in use.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Segment {
     pub first_write_group: u64,
-    /// The number of entries written to the segment, including those that are no longer needed.
-    pub entries: u64,
+    pub usage: Usage,
+}
+
+impl Segment {
+    pub(super) fn new(first_write_group: u64) -> Segment {
+        Segment { first_write_group, usage: Usage::default() }
+    }
 }
 
 /// The state that a replay rebuilds from the segments.
@@ -157,7 +163,7 @@ impl Replay {
 
     fn segment(&mut self, info: SegmentInfo, bytes: &[u8], oldest: bool) -> Result<(End, Last), ScanError> {
         let mut last = None;
-        self.segments.insert(info.segment, Segment { first_write_group: self.next_write_group, entries: 0 });
+        self.segments.insert(info.segment, Segment::new(self.next_write_group));
         let first_write_group = self.next_write_group;
         let (end, next) = scan(bytes, info, first_write_group, |write_group| {
             self.write_group(info.segment, write_group, oldest).map_err(|refused| match refused {
@@ -225,7 +231,7 @@ impl Replay {
             Record::Append(append) => {
                 let staged = self.ledger.stage([&append].into_iter(), segment).map_err(|broken| broken.to_string())?;
                 self.ledger.commit(staged);
-                self.written(segment, append.entries.len());
+                self.written(segment, append.replica, &append.entries);
                 if append.destroy {
                     self.contents.remove(&append.replica);
                 } else {
@@ -237,16 +243,16 @@ impl Replay {
                 let unknown = || format!("a record moves entries of the unknown replica {replica}");
                 let log = self.ledger.replicas.get_mut(&replica).ok_or_else(unknown)?;
                 log.moved(&entries, segment)?;
-                self.written(segment, entries.len());
+                self.written(segment, replica, &entries);
                 self.contents.entry(replica).or_default().fill(entries);
                 Ok(())
             }
         }
     }
 
-    fn written(&mut self, segment: u64, entries: usize) {
+    fn written(&mut self, segment: u64, replica: ReplicaId, entries: &[Entry]) {
         if let Some(segment) = self.segments.get_mut(&segment) {
-            segment.entries += entries as u64;
+            segment.usage.add(replica, entries);
         }
     }
 }

@@ -57,8 +57,7 @@ impl Log {
     /// Writes the checkpoint that starts every segment. With it, a segment depends on earlier ones only for live
     /// entries.
     pub(super) fn begin_with_checkpoint(&mut self) -> Result<(), LogError> {
-        self.segments
-            .insert(self.manifest.current.last, Segment { first_write_group: self.next_write_group, entries: 0 });
+        self.segments.insert(self.manifest.current.last, Segment::new(self.next_write_group));
         self.put_checkpoint();
         self.append_write_group(WriteGroupKind::Checkpoint)
     }

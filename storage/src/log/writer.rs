@@ -1,7 +1,7 @@
 //! The append path. It validates, encodes, writes and syncs a batch, and only then updates the ledger (the log's
 //! in-memory index).
 
-use super::batch::{LogBatch, ReplicaAppend};
+use super::batch::{Entry, LogBatch, ReplicaAppend};
 use super::counters::Counters;
 use super::error::{LogError, is_full};
 use super::ledger::{Ledger, ReplicaLog};
@@ -97,9 +97,10 @@ impl Log {
         }
         self.append_write_group(WriteGroupKind::Batch)?;
         self.ledger.commit(staged);
-        let entries = appends().map(|append| append.entries.len() as u64).sum::<u64>();
-        self.count_entries(entries);
-        self.counters.entries += entries;
+        for append in appends() {
+            self.count_entries(append.replica, &append.entries);
+            self.counters.entries += append.entries.len() as u64;
+        }
         self.counters.units += 1;
         self.counters.batches += batches.len() as u64;
         if appends().any(may_free_segment) {
@@ -193,9 +194,9 @@ impl Log {
         Ok(())
     }
 
-    pub(super) fn count_entries(&mut self, entries: u64) {
+    pub(super) fn count_entries(&mut self, replica: ReplicaId, entries: &[Entry]) {
         if let Some(segment) = self.segments.get_mut(&self.manifest.current.last) {
-            segment.entries += entries;
+            segment.usage.add(replica, entries);
         }
     }
 }

@@ -72,6 +72,25 @@ fn an_idle_group_that_fills_a_segment_does_not_keep_others_from_being_freed() {
 }
 
 #[test]
+fn many_small_live_entries_do_not_keep_few_large_dead_ones() {
+    let disk = MemoryDisk::new(1);
+    let (mut log, _) = open(&disk).unwrap();
+    for index in 1..=200 {
+        log.append(&add(8, 3 * index - 2, 3 * index, 1, 10)).unwrap();
+        let purge = (index > 1).then(|| at(index - 1, 1));
+        log.append(&batch([ReplicaAppend { entries: entries(index, index, 1, 12_000), purge, ..of(1) }])).unwrap();
+        assert!(log.segments().count() <= 6, "{:?} at entry {index}", log.segments());
+        if index % 50 == 0 {
+            drop(log);
+            log = open(&disk).unwrap().0;
+        }
+    }
+    drop(log);
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
+    assert_eq!(recovered.replicas[&ReplicaId(8)].entries, entries(1, 600, 1, 10));
+}
+
+#[test]
 fn a_destroyed_replica_does_not_keep_segments_from_being_freed() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
