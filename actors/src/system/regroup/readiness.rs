@@ -1,6 +1,6 @@
 //! What a regrouping waits for, and what the replicas of both layouts report.
 
-use super::tasks::{self, Report};
+use super::tasks::{self, Report, Scanned};
 use crate::system::System;
 use cluster::layout::Layout;
 use cluster::meta::layouts::Wait;
@@ -32,7 +32,26 @@ pub(super) fn check_nodes(meta: &Meta) -> Result<(), Wait> {
     if planning::departing(meta).is_empty() { Ok(()) } else { Err(wait("the moves of replicas")) }
 }
 
+/// The bytes that targets will have in the end, and those that they have now.
+#[derive(Clone, Copy, Default)]
+struct Share {
+    expected: u64,
+    copied: u64,
+}
+
+impl Share {
+    fn sum(shares: impl Iterator<Item = Share>) -> Share {
+        shares.fold(Share::default(), |sum, share| Share {
+            expected: sum.expected + share.expected,
+            copied: sum.copied + share.copied,
+        })
+    }
+}
+
 /// The reports of all replicas of the old and the new layout.
+///
+/// A node divides the size of its large values among its replicas by the size of their other rows. During a copy, that
+/// makes a source look too small and its targets too large, so both are corrected by what the source has scanned.
 pub(super) struct Reports {
     old: Layout,
     new: Layout,
@@ -60,33 +79,45 @@ impl Reports {
         self.of_nodes.values().flatten()
     }
 
+    fn of_group(&self, group: GroupId) -> impl Iterator<Item = &Report> {
+        self.all().filter(move |(of, _)| *of == group).map(|(_, report)| report)
+    }
+
     /// Returns the size of a group's largest replica.
     fn bytes_of(&self, group: GroupId) -> u64 {
-        self.all().filter(|(of, _)| *of == group).map(|(_, report)| report.bytes).max().unwrap_or(0)
+        self.of_group(group).map(|report| report.bytes).max().unwrap_or(0)
+    }
+
+    /// Estimates the size of each target.
+    fn shares(&self) -> BTreeMap<GroupId, Share> {
+        let successors = u64::from(self.new.count() / self.old.count());
+        let mut shares = BTreeMap::new();
+        for source in self.old.groups() {
+            let scanned = self.of_group(source).find_map(|report| report.scanned);
+            let Scanned { bytes, source_bytes } = scanned.unwrap_or(Scanned { bytes: u64::MAX, source_bytes: 0 });
+            let expected = self.bytes_of(source).max(source_bytes) / successors;
+            let share = |target| Share { expected, copied: self.bytes_of(target).min(bytes / successors) };
+            shares.extend(self.old.successors(source, self.new).map(|target| (target, share(target))));
+        }
+        shares
     }
 
     /// Estimates how much has been copied.
     pub(super) fn percent(&self) -> u8 {
-        let total = |layout: Layout| layout.groups().map(|group| self.bytes_of(group)).sum::<u64>();
-        (total(self.new) * 100 / total(self.old).max(1)).min(99) as u8
+        let Share { expected, copied } = Share::sum(self.shares().into_values());
+        (copied * 100 / expected.max(1)).min(99) as u8
     }
 
     /// Fails if a node lacks the room for the rest of its share of the copy.
     pub(super) fn check_room(&self, has_begun: bool) -> Result<(), Wait> {
-        let successors = u64::from(self.new.count() / self.old.count());
-        let mut expected = BTreeMap::new();
-        for source in self.old.groups() {
-            let share = self.bytes_of(source) / successors;
-            expected.extend(self.old.successors(source, self.new).map(|target| (target, share)));
-        }
+        let shares = self.shares();
         for (node, reports) in &self.of_nodes {
             let targets = || reports.iter().filter(|(group, _)| self.new.contains(*group));
             let Some(spare) = targets().find_map(|(_, report)| report.spare_disk_bytes) else { continue };
-            let share: u64 = targets().map(|(group, _)| expected[group]).sum();
-            let copied: u64 = targets().map(|(_, report)| report.bytes).sum();
-            let needed = if has_begun { share } else { ROOM_FACTOR * share }.saturating_sub(copied);
+            let Share { expected, copied } = Share::sum(targets().map(|(group, _)| shares[group]));
+            let needed = if has_begun { expected } else { ROOM_FACTOR * expected }.saturating_sub(copied);
             if spare <= needed {
-                let (mib, spare_mib) = ((ROOM_FACTOR * share).div_ceil(1 << 20), spare >> 20);
+                let (mib, spare_mib) = ((ROOM_FACTOR * expected).div_ceil(1 << 20), spare >> 20);
                 return Err(Wait {
                     what: format!("room for {mib} MiB on the disk of {node}, which can spare {spare_mib} MiB"),
                     remedy: "delete data, enlarge the disk, or add a node".into(),
@@ -111,7 +142,8 @@ mod tests {
     /// One node holds a source of 100 MiB and both its successors.
     fn reports(copied_mib: u64, spare_mib: u64) -> Reports {
         let (old, spare_disk_bytes) = (Layout::of(1), Some(spare_mib << 20));
-        let report = |mib: u64| Report { phase: None, bytes: mib << 20, spare_disk_bytes, known_source: None };
+        let report =
+            |mib: u64| Report { phase: None, bytes: mib << 20, spare_disk_bytes, known_source: None, scanned: None };
         let replicas = (1..).map(GroupId).zip([100, copied_mib / 2, copied_mib / 2].map(report)).collect();
         Reports { old, new: old.followed_by(2), of_nodes: [(NodeId(1), replicas)].into() }
     }
@@ -124,5 +156,15 @@ mod tests {
         assert!(reports(60, 41).check_room(true).is_ok() && reports(60, 40).check_room(true).is_err());
         assert!(reports(100, 0).check_room(true).is_err());
         assert_eq!([reports(60, 0).percent(), reports(120, 0).percent()], [60, 99]);
+    }
+
+    #[test]
+    fn large_values_count_as_copied_only_when_they_have_been_scanned() {
+        // The small rows have been copied, so the node gives the targets half of the large values.
+        let mut reports = reports(60, 80);
+        let source = &mut reports.of_nodes.get_mut(&NodeId(1)).unwrap()[0].1;
+        (source.bytes, source.scanned) = (60 << 20, Some(Scanned { bytes: 20 << 20, source_bytes: 100 << 20 }));
+        assert_eq!(reports.percent(), 20);
+        assert!(reports.check_room(true).is_err());
     }
 }

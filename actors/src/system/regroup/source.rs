@@ -8,7 +8,7 @@ use super::home::{Home, Mapping};
 use super::marks::{self, InheritedMark};
 use super::phases::{self, ROWS};
 use super::target::{FIRST_FILL, Fill, RowChange};
-use super::tasks::{self, Task};
+use super::tasks::{self, Scanned, Task};
 use super::{Services, is_outdated, outdated};
 use crate::blocking::block_in_place;
 use crate::mutants::Mutant;
@@ -45,6 +45,11 @@ impl Copies {
         for (_, slot) in self.0.iter().filter(|(group, _)| !wanted(**group)) {
             slot.try_lock().into_iter().for_each(|mut copy| *copy = None);
         }
+    }
+
+    /// Returns how far the copy of a group has come, unless it is taking a step.
+    pub(super) fn scanned(&self, group: GroupId) -> Option<Scanned> {
+        Some(self.0.get(&group)?.try_lock().ok()?.as_ref()?.scanned)
     }
 
     fn slot(&self, group: GroupId) -> Result<&Mutex<Option<GroupCopy>>> {
@@ -85,6 +90,7 @@ struct GroupCopy {
     changed: Arc<ChangedRows>,
     /// The first key that the scan has not read.
     scanned_to: bytes::Bytes,
+    scanned: Scanned,
     targets: BTreeMap<GroupId, Target>,
     /// Whether changes have been taken, and not queued.
     is_incomplete: bool,
@@ -122,6 +128,7 @@ impl GroupCopy {
             round,
             changed,
             scanned_to: ROWS.start,
+            scanned: Scanned { bytes: 0, source_bytes: phases::replica(system, group)?.bytes() },
             targets,
             is_incomplete: false,
         })
@@ -216,7 +223,9 @@ impl GroupCopy {
             bytes += self.copy_row(system, key, &RowChange::Put(Bytes(key.into()), Bytes(value.into())))?;
             Ok(ControlFlow::Continue(()))
         };
-        rows.visit(&from, &ROWS.end, Order::Ascending, usize::MAX, &mut visit).map(drop)
+        let visited = rows.visit(&from, &ROWS.end, Order::Ascending, usize::MAX, &mut visit);
+        self.scanned.bytes += bytes as u64;
+        visited.map(drop)
     }
 
     /// Collects the change of one row for the targets that get it, and returns its size.

@@ -66,6 +66,17 @@ pub(super) struct Report {
     pub spare_disk_bytes: Option<u64>,
     /// The first group of the old layout, if the node knows of a regrouping.
     pub known_source: Option<GroupId>,
+    /// It is present if the replica is being copied.
+    pub scanned: Option<Scanned>,
+}
+
+/// How far the scan of a source has come.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Scanned {
+    /// The size of the rows that have been read, before compression.
+    pub bytes: u64,
+    /// The estimated size of the source when its copy began.
+    pub source_bytes: u64,
 }
 
 /// Has a group do a task, and returns its result.
@@ -170,5 +181,6 @@ async fn report(system: &System, group: GroupId) -> Result<Report> {
         bytes: store.bytes(),
         spare_disk_bytes: system.cluster.peers.spare_disk_bytes(),
         known_source: moving.map(|(old, _)| old.first()),
+        scanned: system.copies.scanned(group),
     })
 }
