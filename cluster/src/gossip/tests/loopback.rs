@@ -49,10 +49,15 @@ fn seeds(addresses: &[SocketAddr]) -> Seeds {
     Arc::new(move || names.clone())
 }
 
+thread_local! {
+    /// Each test has its own cluster. Nodes keep contacting a dead peer, whose port may then belong to another test.
+    static CLUSTER: ClusterId = ClusterId(rand::random());
+}
+
 fn options(node: u64, life: u64, known: &[&Gossip]) -> Options {
     let known: Vec<_> = known.iter().map(|gossip| gossip.address()).collect();
     Options {
-        cluster: ClusterId([5; 16]),
+        cluster: CLUSTER.with(|cluster| *cluster),
         member: Member {
             node: NodeId(node),
             incarnation: Incarnation(life),
@@ -150,10 +155,11 @@ fn unauthenticated_datagrams_are_counted_by_reason_and_never_answered() {
     let wrong_secret = start(Options { keyring: keyring(2), ..options(2, 1, &[&one]) }, QUICK);
     let wrong_cluster = start(Options { cluster: ClusterId([6; 16]), ..options(3, 1, &[&one]) }, QUICK);
     let raw = UdpSocket::bind("127.0.0.1:0").unwrap();
+    raw.connect(one.address()).unwrap();
     let mut other_version = b"CG\x09".to_vec();
     other_version.resize(100, 0);
-    raw.send_to(b"noise", one.address()).unwrap();
-    raw.send_to(&other_version, one.address()).unwrap();
+    raw.send(b"noise").unwrap();
+    raw.send(&other_version).unwrap();
     let all = |counters: Counters| {
         [counters.wrong_key, counters.wrong_cluster, counters.malformed, counters.wrong_version].iter().all(|n| *n > 0)
     };
@@ -177,8 +183,9 @@ fn replayed_datagrams_change_nothing() {
     let two = start(Options { seeds: via_tap, ..options(2, 1, &[]) }, QUICK);
     tap.set_read_timeout(Some(SOON)).unwrap();
     let mut buffer = [0; 2000];
-    let mut tapped = || tap.recv_from(&mut buffer).map(|(length, _)| buffer[..length].to_vec()).unwrap();
-    let record: Vec<Vec<u8>> = (0..20).map(|_| tapped()).collect();
+    let mut tapped = || tap.recv_from(&mut buffer).map(|(length, from)| (from, buffer[..length].to_vec())).unwrap();
+    let sent_by_two = std::iter::repeat_with(&mut tapped).filter(|(from, _)| *from == two.address());
+    let record: Vec<Vec<u8>> = sent_by_two.map(|(_, datagram)| datagram).take(20).collect();
     drop(two);
     let before = one.counters();
     for datagram in record.iter().chain(&record) {
