@@ -44,8 +44,12 @@ fn wait(world: &mut World, what: &str, condition: impl Fn(&World) -> bool) -> Re
 
 /// Returns a cluster under load whose regrouping has reached a step.
 fn at_step(plan: Plan, step: usize) -> Result<World, String> {
+    at_step_under(plan, step, &workloads::of_moving_rows())
+}
+
+fn at_step_under(plan: Plan, step: usize, load: &[Workload]) -> Result<World, String> {
     let mut world = World::new(plan, Trace::default());
-    world.populate(workloads::services(), &workloads::of_moving_rows());
+    world.populate(workloads::services(), load);
     world.start();
     run_for_ms(&mut world, 4_000)?;
     // A request is lost if another change of meta overtakes it.
@@ -180,7 +184,12 @@ fn a_decision_that_meta_has_lost_is_learned_from_the_groups() {
 mod mutants {
     use super::*;
     use crate::hunt;
+    use crate::probe::{AppendRequest, PeekRequest};
+    use crate::run::Run;
     use actors::mutants::Mutant;
+    use futures::future::try_join_all;
+    use std::time::Duration;
+    use wire::rpc::RequestId;
 
     /// Disks are slow, so that much is in flight at each step. The seed must pass without the mutant.
     fn assert_detected(mutant: Mutant, scenario: fn(Plan) -> Result<(), String>) {
@@ -194,10 +203,31 @@ mod mutants {
         finish(at_step(plan, 0)?)
     }
 
+    fn only_with_commands_that_write_nothing(plan: Plan) -> Result<(), String> {
+        finish(at_step_under(plan, 0, &[Workload::new("peeks", peek)])?)
+    }
+
+    /// A shard learns that its group has retired when the log refuses a proposal. These commands lead to none.
+    async fn peek(run: Run) -> Result<(), String> {
+        let (run, client) = (&run, &run.client(run.account()));
+        let of_entity = |entity: String| async move {
+            client.call(AppendRequest { entity: entity.clone(), token: 1 }).await.map_err(|error| error.to_string())?;
+            while run.goes_on() {
+                let request = PeekRequest { entity: entity.clone() };
+                match client.attempt(RequestId::None, Duration::from_secs(2), request).await {
+                    Ok(seen) if seen.items != [1] => return Err(format!("{entity} has the items {:?}", seen.items)),
+                    _ => run.pause(20).await,
+                }
+            }
+            Ok(())
+        };
+        try_join_all((0..8).map(|number| of_entity(format!("e{number}")))).await.map(drop)
+    }
+
     #[test]
     fn detects_a_query_or_a_command_that_reads_a_retired_group() {
         assert_detected(Mutant::TrustRouter, without_faults);
-        assert_detected(Mutant::RunOnRetiredRows, without_faults);
+        assert_detected(Mutant::RunOnRetiredRows, only_with_commands_that_write_nothing);
     }
 
     #[test]
