@@ -40,8 +40,12 @@ def comparable(row: Json) -> str:
     return json.dumps({name: value for name, value in row.items() if name not in varying})
 
 
-def rows_after_kills(binary: str, recording: Path, root: Path, every: int) -> tuple[list[str], int]:
-    """Migrates the backup, whose timers stay paused. Returns its rows and its report, and the number of kills."""
+def has_expired(row: Json, now_ns: int) -> bool:
+    return bool(row["table"] != "~timers" and 0 < row.get("due_ns", 0) <= now_ns)
+
+
+def rows_after_kills(binary: str, recording: Path, root: Path, every: int) -> tuple[list[Json], list[str], int]:
+    """Migrates the backup, whose timers stay paused. Returns its rows, its report and the number of kills."""
     # Format 3 had no backups.
     prepare(binary, recording, "backup" if (recording / "backup.tar.xz").exists() else "one-node", root)
     kills = 0
@@ -49,13 +53,17 @@ def rows_after_kills(binary: str, recording: Path, root: Path, every: int) -> tu
         kills += 1
         assert kills < KILLS_MAX, "the migration makes no progress between kills"
     with cluster(binary, root, 1):
-        return [comparable(row) for row in current_rows(binary, root)] + report(binary, root).splitlines(), kills
+        return current_rows(binary, root), report(binary, root).splitlines(), kills
 
 
 def check_kills(binary: str, recording: Path, root: Path, every: int) -> Iterator[str]:
-    expected, _ = rows_after_kills(binary, recording, root / "undisturbed", 0)
-    rows, kills = rows_after_kills(binary, recording, root / "killed", every)
+    undisturbed, undisturbed_report, _ = rows_after_kills(binary, recording, root / "undisturbed", 0)
+    killed, killed_report, kills = rows_after_kills(binary, recording, root / "killed", every)
     if not kills:
         yield "the node was never killed"
-    different = (Counter(rows) - Counter(expected)) + (Counter(expected) - Counter(rows))
+    # Some replies are kept for only a minute, so they can expire between the two runs. `date` shows the nodes' time.
+    now_ns = int(subprocess.check_output(["date", "+%s%N"], env=NODE_ENV))
+    expected = Counter([comparable(row) for row in undisturbed if not has_expired(row, now_ns)] + undisturbed_report)
+    found = Counter([comparable(row) for row in killed if not has_expired(row, now_ns)] + killed_report)
+    different = (found - expected) + (expected - found)
     yield from (f"after {kills} kills, a row differs: {row[:300]}" for row in sorted(different))

@@ -13,7 +13,7 @@ const tasks = {
   async attach({ bytes }) {
     const attachments = [{ name: "photo.jpg", content: new Uint8Array(bytes) }];
     await commons.email.send({ from: "Shop", to: "ann@example.com", subject: "Photo", text_body: "Here it is.", attachments });
-    return (await commons.email.outbox()).mails.length;
+    return bytes;
   },
   set: ({ bytes }) => commons.cache.set({ key: "a", value: "x".repeat(bytes) }).catch((error) => error.reason),
   // The first attempt fails after a write that depends on the reply.

@@ -83,7 +83,13 @@ async fn a_request_may_be_as_large_as_its_endpoint_allows() -> Result<()> {
     http.deploy("usual", SOURCE, json!({"entrypoint": "handle", "timeout": 60})).await?;
     let run =
         async |request: Value| call(&http, "function/Call", json!({"name": "usual", "request": request})).await?.json();
-    assert_eq!(run(json!({"task": "attach", "bytes": 8_000_000})).await?["response"], json!({"size": 1}));
+    assert_eq!(run(json!({"task": "attach", "bytes": 8_000_000})).await?["response"], json!({"size": 8_000_000}));
+    // `email.Send` waits only a few seconds for the delivery.
+    let delivered = || async {
+        let outbox = call(&http, "email/Outbox", json!({})).await?.done()?;
+        Ok(outbox["mails"].as_array().map(Vec::len).filter(|count| *count > 0))
+    };
+    assert_eq!(wait::until("the mail", TIMEOUT, delivered).await?, 1);
     let set = |bytes: usize| run(json!({"task": "set", "bytes": bytes}));
     assert_eq!(set(3 << 20).await?["response"], json!({"size": "too_large"}));
     assert_error(&set(13 << 20).await?, "limit_exceeded", "the JSON of a call");
