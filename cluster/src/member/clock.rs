@@ -76,13 +76,13 @@ impl Member {
     /// Returns the current time in nanoseconds: the first wall clock reading that the peers agreed with, plus the
     /// monotonic time that has passed since.
     pub fn clock_agreed(&self) -> Option<i64> {
-        self.inner.clock.lock().started_ms.map(|started_ms| self.time_ns(started_ms))
+        self.inner.clock.lock().started_ms.map(|started_ms| self.inner.time_ns(started_ms, Instant::now()))
     }
 
     /// Returns the peers' time in nanoseconds, if they have rejected this node's wall clock.
     #[doc(hidden)]
     pub fn clock_estimate(&self) -> Option<i64> {
-        self.inner.clock.lock().estimated_start_ms.map(|started_ms| self.time_ns(started_ms))
+        self.inner.clock.lock().estimated_start_ms.map(|started_ms| self.inner.time_ns(started_ms, Instant::now()))
     }
 
     /// Sets the jump that this node reports with its wall clock, so that a peer that starts refuses it too.
@@ -94,10 +94,6 @@ impl Member {
     pub fn refused_jump(&self) -> Option<RefusedJump> {
         let known = self.inner.clock.lock();
         known.own_jump.max(known.heard_jump)
-    }
-
-    fn time_ns(&self, started_ms: i64) -> i64 {
-        started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64
     }
 
     /// Returns how far another node's clock is ahead of this node's, in milliseconds.
@@ -118,8 +114,10 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
     loop {
         ticker.tick().await;
         let steady = i64::try_from(inner.started.elapsed().as_nanos()).unwrap_or(i64::MAX);
-        let now = now_ns().saturating_sub(steady) / 1_000_000;
-        let moved = now - apart.replace(now).unwrap_or(now);
+        // A round reads the wall clock once. If it were corrected between two readings, the peers would agree with the
+        // second one, and a starting node would adopt the first.
+        let started_ms = now_ns().saturating_sub(steady) / 1_000_000;
+        let moved = started_ms - apart.replace(started_ms).unwrap_or(started_ms);
         if moved.abs() > JUMP_MS {
             tracing::warn!(by_ms = moved, "the system clock jumped while the node was running");
             inner.clock.lock().skew.jumped();
@@ -127,17 +125,18 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         let others = inner.others(&inner.current_meta());
         let is_new = || inner.clock.lock().started_ms.is_none();
         let alone = is_new() && inner.group_views().await.iter().any(|view| view.conf.voters == [view.replica]);
-        let mut answers: FuturesUnordered<_> = others.iter().map(|node| inner.compare(*node, &body)).collect();
+        let mut answers: FuturesUnordered<_> =
+            others.iter().map(|node| inner.compare(*node, &body, started_ms)).collect();
         let mut has_lease = inner.renew_lease();
         while answers.next().await.is_some() {
             has_lease = has_lease || inner.renew_lease();
             // Requests are waiting for the result of the clock check, so do not wait for a node that is down.
             let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
             if has_match && is_new() {
-                inner.update_skew_status(&others, false, now);
+                inner.update_skew_status(&others, false, started_ms);
             }
         }
-        if inner.update_skew_status(&others, alone, now) == SkewStatus::Unknown {
+        if inner.update_skew_status(&others, alone, started_ms) == SkewStatus::Unknown {
             ticker.reset_after(FIRST_POLL_INTERVAL);
         } else if !has_lease {
             ticker.reset_after(NO_LEASE_POLL_INTERVAL);
@@ -146,8 +145,14 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    async fn compare(&self, node: NodeId, body: &Bytes) {
-        let (asked, since) = (now_ns(), Instant::now());
+    /// Returns the time at the instant `at`, according to a clock by which this node started at `started_ms`.
+    fn time_ns(&self, started_ms: i64, at: Instant) -> i64 {
+        started_ms * 1_000_000 + at.duration_since(self.started).as_nanos() as i64
+    }
+
+    async fn compare(&self, node: NodeId, body: &Bytes, started_ms: i64) {
+        let since = Instant::now();
+        let asked = self.time_ns(started_ms, since);
         let answer = timeout(WITHIN, self.call(node, body)).await;
         let away = since.elapsed();
         let (received, answered, refused) = match answer {
