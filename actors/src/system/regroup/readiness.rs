@@ -49,9 +49,6 @@ impl Share {
 }
 
 /// The reports of all replicas of the old and the new layout.
-///
-/// A node divides the size of its large values among its replicas by the size of their other rows. During a copy, that
-/// makes a source look too small and its targets too large, so both are corrected by what the source has scanned.
 pub(super) struct Reports {
     old: Layout,
     new: Layout,
@@ -83,21 +80,21 @@ impl Reports {
         self.all().filter(move |(of, _)| *of == group).map(|(_, report)| report)
     }
 
-    /// Returns the size of a group's largest replica.
-    fn bytes_of(&self, group: GroupId) -> u64 {
-        self.of_group(group).map(|report| report.bytes).max().unwrap_or(0)
+    /// Returns how far the copy of a source has come. The sizes of the replicas cannot tell, because a node knows the size
+    /// of its large values only in total.
+    fn scanned(&self, source: GroupId) -> Scanned {
+        let largest = self.of_group(source).map(|report| report.bytes).max().unwrap_or(0);
+        self.of_group(source).find_map(|report| report.scanned).unwrap_or(Scanned { bytes: 0, source_bytes: largest })
     }
 
-    /// Estimates the size of each target.
+    /// Estimates the size of each target, as an equal share of its source.
     fn shares(&self) -> BTreeMap<GroupId, Share> {
         let successors = u64::from(self.new.count() / self.old.count());
         let mut shares = BTreeMap::new();
         for source in self.old.groups() {
-            let scanned = self.of_group(source).find_map(|report| report.scanned);
-            let Scanned { bytes, source_bytes } = scanned.unwrap_or(Scanned { bytes: u64::MAX, source_bytes: 0 });
-            let expected = self.bytes_of(source).max(source_bytes) / successors;
-            let share = |target| Share { expected, copied: self.bytes_of(target).min(bytes / successors) };
-            shares.extend(self.old.successors(source, self.new).map(|target| (target, share(target))));
+            let Scanned { bytes, source_bytes } = self.scanned(source);
+            let share = Share { expected: source_bytes / successors, copied: bytes.min(source_bytes) / successors };
+            shares.extend(self.old.successors(source, self.new).map(|target| (target, share)));
         }
         shares
     }
@@ -139,13 +136,19 @@ impl Reports {
 mod tests {
     use super::*;
 
-    /// One node holds a source of 100 MiB and both its successors.
-    fn reports(copied_mib: u64, spare_mib: u64) -> Reports {
+    /// One node holds a source of 100 MiB and both its successors, which have these sizes.
+    fn reports_with(targets_mib: [u64; 2], copied_mib: u64, spare_mib: u64) -> Reports {
         let (old, spare_disk_bytes) = (Layout::of(1), Some(spare_mib << 20));
         let report =
             |mib: u64| Report { phase: None, bytes: mib << 20, spare_disk_bytes, known_source: None, scanned: None };
-        let replicas = (1..).map(GroupId).zip([100, copied_mib / 2, copied_mib / 2].map(report)).collect();
+        let scanned = (copied_mib > 0).then_some(Scanned { bytes: copied_mib << 20, source_bytes: 100 << 20 });
+        let replicas = [Report { scanned, ..report(100) }].into_iter().chain(targets_mib.map(report));
+        let replicas = (1..).map(GroupId).zip(replicas).collect();
         Reports { old, new: old.followed_by(2), of_nodes: [(NodeId(1), replicas)].into() }
+    }
+
+    fn reports(copied_mib: u64, spare_mib: u64) -> Reports {
+        reports_with([copied_mib / 2; 2], copied_mib, spare_mib)
     }
 
     #[test]
@@ -159,12 +162,11 @@ mod tests {
     }
 
     #[test]
-    fn large_values_count_as_copied_only_when_they_have_been_scanned() {
-        // The small rows have been copied, so the node gives the targets half of the large values.
-        let mut reports = reports(60, 80);
-        let source = &mut reports.of_nodes.get_mut(&NodeId(1)).unwrap()[0].1;
-        (source.bytes, source.scanned) = (60 << 20, Some(Scanned { bytes: 20 << 20, source_bytes: 100 << 20 }));
-        assert_eq!(reports.percent(), 20);
-        assert!(reports.check_room(true).is_err());
+    fn progress_and_room_do_not_depend_on_the_sizes_that_the_targets_report() {
+        for targets_mib in [[0, 0], [20, 0], [50, 50]] {
+            assert_eq!(reports_with(targets_mib, 20, 0).percent(), 20);
+            assert!(reports_with(targets_mib, 20, 81).check_room(true).is_ok());
+            assert!(reports_with(targets_mib, 20, 80).check_room(true).is_err());
+        }
     }
 }

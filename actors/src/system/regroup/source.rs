@@ -47,9 +47,9 @@ impl Copies {
         }
     }
 
-    /// Returns how far the copy of a group has come, unless it is taking a step.
-    pub(super) fn scanned(&self, group: GroupId) -> Option<Scanned> {
-        Some(self.0.get(&group)?.try_lock().ok()?.as_ref()?.scanned)
+    /// Returns how far the copy of a group has come, if this node makes one.
+    pub(super) async fn scanned(&self, group: GroupId) -> Option<Scanned> {
+        Some(self.0.get(&group)?.lock().await.as_ref()?.scanned)
     }
 
     fn slot(&self, group: GroupId) -> Result<&Mutex<Option<GroupCopy>>> {

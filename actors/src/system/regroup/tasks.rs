@@ -175,12 +175,13 @@ async fn perform(system: &System, group: GroupId, task: Task) -> Result<Vec<u8>>
 async fn report(system: &System, group: GroupId) -> Result<Report> {
     let store = phases::replica(system, group)?;
     cluster::meta::caught_up(&*system.cluster.group(group)?.handle).await.map_err(|_| no_leader())?;
+    let scanned = system.copies.scanned(group).await;
     let moving = system.cluster.meta().layouts.as_ref().and_then(Layouts::moving);
     Ok(Report {
         phase: store.view(Phase::of).map_err(|_| no_leader())?,
         bytes: store.bytes(),
         spare_disk_bytes: system.cluster.peers.spare_disk_bytes(),
         known_source: moving.map(|(old, _)| old.first()),
-        scanned: system.copies.scanned(group),
+        scanned,
     })
 }
