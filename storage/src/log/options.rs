@@ -33,7 +33,7 @@ impl Options {
         Options { segment_pages: pages, ..self }
     }
 
-    /// Sets the number of segments above which the log is compacted. If most entries are no longer needed, compaction
+    /// Sets the number of segments above which the log is compacted. If most bytes are no longer needed, compaction
     /// moves the live entries out of the oldest segment and frees it.
     pub fn segments_max(self, segments: u64) -> Options {
         Options { segments_max: segments.max(2), ..self }
