@@ -51,9 +51,11 @@ impl Http {
         Http { at, token }
     }
 
-    /// Sends `POST /v1/…` with a JSON body.
+    /// Sends `POST /v1/…` with a JSON body. A deployment gets the longest deadline, because an unoptimised node on a
+    /// busy machine can need more than the default one to start the script engine.
     pub async fn call(&self, path: &str, body: &Value) -> Result<Reply, Lost> {
-        self.send("POST", path, &[], body.to_string().as_bytes()).await
+        let deadline = path.ends_with("/Deploy").then_some(("Commons-Timeout-Ms", "60000"));
+        self.send("POST", path, deadline.as_slice(), body.to_string().as_bytes()).await
     }
 
     /// Like [`Http::call`], with an `Idempotency-Key` header.

@@ -75,7 +75,8 @@ async fn bodies_are_relayed_as_they_arrive_and_may_exceed_the_memory_limit() -> 
 async fn limits_apply_to_streams_and_a_failed_stream_is_aborted() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
-    deploy(&node, &node, json!({"memory": 16})).await?;
+    // A busy machine needs more than the default time limit to reach the limit on bytes.
+    deploy(&node, &node, json!({"memory": 16, "timeout": 300})).await?;
     assert_error(&http.invoke("flow", json!({"route": "endless"})).await?, "limit_exceeded", "the response is longer");
     let open = async |route: &str| {
         let mut socket = TcpStream::connect(node.http()).await?;
