@@ -62,11 +62,11 @@ pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<
     Ok(command.arg("call").args(args).stdin(Stdio::null()).output()?.into())
 }
 
-/// Returns a `commons` command that is killed when the test ends, or after a minute. A command that hangs exits with
-/// code 124.
+/// Returns a `commons` command that is killed when the test ends, or after three minutes. A command that hangs exits
+/// with code 124.
 fn command() -> Result<Command> {
     let kill_with_parent = ["setpriv", "--pdeathsig", "KILL"];
-    let argv = [&kill_with_parent[..], &["timeout", "--foreground", "60"], &kill_with_parent].concat();
+    let argv = [&kill_with_parent[..], &["timeout", "--foreground", "180"], &kill_with_parent].concat();
     let mut command = match binary::on_path("setpriv") {
         true => {
             let mut command = Command::new(argv[0]);

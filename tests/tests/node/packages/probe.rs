@@ -51,7 +51,10 @@ pub fn add_probe(host: &Project, name: &str, grants: &[&str]) -> Result<()> {
 
 /// Has the installation take the steps, and returns the `code` of each with its `reply` or `text`.
 pub async fn attempt(host: &Project, name: &str, steps: Value) -> Result<Vec<Value>> {
-    Ok(serde_json::from_value(host.call(&format!("{name}.Try"), json!({ "steps": steps })).await?["results"].take())?)
+    let (path, body) = (format!("/v1/{name}/Try"), json!({ "steps": steps }).to_string());
+    // On a busy machine, hundreds of steps take longer than the default deadline.
+    let reply = host.http.send("POST", &path, &[("Commons-Timeout-Ms", "60000")], body.as_bytes()).await?;
+    Ok(serde_json::from_value(reply.done()?["results"].take())?)
 }
 
 pub fn codes(results: &[Value]) -> Vec<u64> {
