@@ -51,16 +51,21 @@ impl Http {
         Http { at, token }
     }
 
-    /// Sends `POST /v1/…` with a JSON body. A deployment gets the longest deadline, because an unoptimised node on a
-    /// busy machine can need more than the default one to start the script engine.
+    /// Sends `POST /v1/…` with a JSON body.
     pub async fn call(&self, path: &str, body: &Value) -> Result<Reply, Lost> {
-        let deadline = path.ends_with("/Deploy").then_some(("Commons-Timeout-Ms", "60000"));
-        self.send("POST", path, deadline.as_slice(), body.to_string().as_bytes()).await
+        self.post(path, Vec::new(), body).await
     }
 
     /// Like [`Http::call`], with an `Idempotency-Key` header.
     pub async fn call_with_id(&self, path: &str, body: &Value, key: &str) -> Result<Reply, Lost> {
-        self.send("POST", path, &[("Idempotency-Key", key)], body.to_string().as_bytes()).await
+        self.post(path, vec![("Idempotency-Key", key)], body).await
+    }
+
+    /// A deployment gets the longest deadline, because an unoptimised node on a busy machine can need more than the
+    /// default one to start the script engine.
+    async fn post(&self, path: &str, mut headers: Vec<(&str, &str)>, body: &Value) -> Result<Reply, Lost> {
+        headers.extend(path.ends_with("/Deploy").then_some(("Commons-Timeout-Ms", "60000")));
+        self.send("POST", path, &headers, body.to_string().as_bytes()).await
     }
 
     pub async fn get(&self, path: &str) -> Result<Reply, Lost> {
