@@ -9,7 +9,8 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 pub(crate) const STORES: [&str; 2] = ["db", "cache"];
 /// The service that stores records, and those of its endpoints that have the field `on_behalf_of`.
 pub(crate) const RECORDS: &str = "db";
-pub(crate) const RECORD_WRITES: [&str; 6] = ["Create", "Update", "Delete", "Batch", "Transact", "DeleteWhere"];
+pub(crate) const RECORD_WRITES: [&str; 8] =
+    ["Create", "Update", "Delete", "Batch", "Transact", "DeleteWhere", "Undelete", "Erase"];
 /// The host reads the values of environment variables from it.
 pub(crate) const SECRET: &str = "secret";
 /// The scope that is needed to refer to secrets.

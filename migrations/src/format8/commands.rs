@@ -24,6 +24,7 @@ pub(super) const MERGED: &[MergedCommand] = &[
     merged("cache", "DeleteV2", "Delete"),
     merged("cache", "Increment", "Increment"),
     merged("cache", "IncrementV2", "Increment"),
+    merged("db", "Erase", "DeleteRecord"),
     merged("db", "Transact", "Transact"),
     merged("db", "TransactV2", "Transact"),
     merged("event", "Nack", "Nack"),

@@ -77,6 +77,13 @@ fn check_routes(service: &Service, on: &Sandbox, guessed: &str, is_public: bool,
                 assert!(on.public_get(&text(&link).replace("/new?", &format!("/{NAME}?"))).is_err(), "{case}");
                 continue;
             }
+            // These serve the files of records, whose names no object of a caller can have.
+            "record-files" | "record-uploads" => {
+                let link = url(on, "Download", json!({"name": NAME})).unwrap();
+                let other = text(&link).replace("/download/", &format!("/{}/", routed.route.name()));
+                assert!(on.public_get(&other).is_err(), "{case}");
+                continue;
+            }
             other => panic!("say here what the route /{other} serves under a rule"),
         };
         assert!(on.public_get(text(&link)).is_ok(), "{case}: {link}");

@@ -45,10 +45,11 @@ fn every_endpoint_in_an_api_table_is_implemented() {
             endpoint.name.contains('~') || ["user.authenticate", "db.usesaddress"].contains(&endpoint.id().as_str())
         };
         let built = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of);
-        let between = service_support_common::user_tables::endpoints();
+        let between =
+            [service_support_common::user_tables::endpoints(), services::db::record_files::endpoints()].concat();
         let between: Vec<_> = between.iter().filter(|endpoint| endpoint.service == service.name()).map(of).collect();
         let (shared, built): (Vec<_>, Vec<_>) = built.partition(|endpoint| between.contains(endpoint));
-        assert_eq!(shared, between, "{}: the endpoints for tables of users", service.name());
+        assert_eq!(shared, between, "{}: the endpoints that another crate declares", service.name());
         let told: Vec<_> = table.iter().map(of).collect();
         assert_eq!(built, told, "{}: service/mod.rs must match the table in api.rs, in order", service.name());
     }

@@ -44,7 +44,8 @@ api_types! {
         /// `commons push` adds `triggers`, which must stay for a project's declared triggers to run.
         /// `vector` (`{"from": "text"}`, or `{"field": "embedding", "dimensions": 384}`) lets `Search` take `near`.
         /// `limits` (such as `{"create": "30/h per user"}`) says how many records end users may create, and with
-        /// `search`, how often they may search near a text.
+        /// `search` and `upload`, how often they may search near a text and upload a file. `files`, `numbers` and
+        /// `history` declare file fields, numbers without gaps and a history of changes.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
     }
@@ -331,5 +332,7 @@ api_types! {
         pub entity: String,
         /// What the restore that begins cannot protect.
         pub warnings: Vec<String>,
+        /// The start of the names under which `space` has the files of the records. It is empty if there never were any.
+        pub files: String,
     }
 }

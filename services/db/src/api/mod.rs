@@ -2,12 +2,16 @@
 
 mod conversions;
 mod databases;
+mod files;
 mod get;
+mod history;
 mod imports;
 pub(super) mod inner;
 mod live;
 mod pages;
 mod queries;
+#[doc(hidden)]
+pub mod record_files;
 mod rules;
 mod search;
 mod sql;
@@ -18,7 +22,9 @@ mod writes;
 
 pub use conversions::*;
 pub use databases::*;
+pub use files::*;
 pub use get::*;
+pub use history::*;
 pub use imports::*;
 pub use live::*;
 pub use pages::*;
@@ -88,7 +94,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     internal Command Rejoin(RejoinRequest) -> Done, key table;
 
     internal settles Command Commit(CommitRequest) -> Committed, key table;
-    internal frees settles Command Erase(EraseRequest) -> Done, key table;
+    internal frees settles Command DeleteRecord(DeleteRecordRequest) -> Done, key table;
     internal frees settles Command Clear(ClearRequest) -> Done, key(of_table, "table");
     internal settles Command AddIndex(AddIndexRequest) -> CreateIndexResponse, key(of_table, "table");
     internal frees settles Command EndIndex(EndIndexRequest) -> Done, key(of_table, "table");
@@ -171,10 +177,34 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     Query ReadConversion(ReadConversionRequest) -> ReadConversionResponse, key(of_table, "the table's database");
     internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
 
+    [Grantable] body(11 << 20) Handler StoreFile(StoreFileRequest) -> StoreFileResponse;
+    [Grantable, RevealsCredentials] sensitive Handler BeginUpload(BeginUploadRequest) -> BeginUploadResponse;
+    [Grantable] Handler FinishUpload(FinishUploadRequest) -> StoreFileResponse;
+    [Grantable, AlsoAllowedBy("Read")] reads Handler ReadFile(ReadFileRequest) -> ReadFileResponse;
+    internal Command ReserveFile(ReserveFileRequest) -> FileLocation, key(of_table, "the table");
+    internal Query LocateFile(LocateFileRequest) -> FileLocation, key(of_table, "table");
+    internal Command ConfirmFile(ConfirmFileRequest) -> StoreFileResponse, key(of_table, "table");
+    internal frees Command CollectFiles(CollectFilesRequest) -> Done, key(of_database, "database");
+
+    [Grantable] Query History(HistoryRequest) -> HistoryResponse, key(of_table, "the table's database");
+    [Grantable] Command Undelete(UndeleteRequest) -> UndeleteResponse, key(of_table, "the table's database");
+    [Grantable] frees Handler Erase(EraseRequest) -> EraseResponse;
+    internal Query ReadHistory(ReadHistoryRequest) -> HistoryResponse, key(of_table, "the table");
+    internal Command ApplyUndelete(ApplyUndeleteRequest) -> UndeleteResponse, key(of_table, "the table");
+    internal frees Command TrimHistory(TrimHistoryRequest) -> Done, key(of_table, "table");
+    internal frees Command BeginErasure(BeginErasureRequest) -> BegunErasure, key(of_table, "the table");
+    internal frees Command PurgeHistory(PurgeHistoryRequest) -> Done, key(of_database, "database");
+    internal Query AwaitErasures(AwaitErasuresRequest) -> ErasureProgress, key(of_database, "database");
+    internal frees settles Command ConfirmErasures(ConfirmErasuresRequest) -> Done, key(of_database, "database");
+    [RestoreStep] internal Query ListErasures(ListErasuresRequest) -> Erasures, key(of_database, "database");
+    internal Query ReadCascades(ReadCascadesRequest) -> Cascades, key(of_table, "table");
+
     [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
     internal body(8 << 20) Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
 
     [Grantable] reads body(6 << 20) Handler ReadWorkbook(ReadWorkbookRequest) -> ReadWorkbookResponse;
+
+    [Grantable] reads Stream ExportRecord(ExportRecordRequest) -> ExportedRecord;
 }
 
 /// The fields that would widen a call if they counted as left out when they are null or empty.

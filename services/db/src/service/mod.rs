@@ -19,7 +19,7 @@ pub mod write;
 use crate::api::*;
 use database::routing::{self, by_kind};
 use guest::rates;
-use handlers::{get, groups, indexes, live_page, near, reads, rules, search, writes};
+use handlers::{export, get, groups, indexes, live_page, near, reads, rules, search, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
@@ -307,7 +307,8 @@ pub fn service() -> Service {
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
         .refuses::<SearchRequest>([SEARCH_ERRORS, NEAR_ERRORS].concat().leak());
     let service = rates::declare::<near::Db>(open_to_end_users(audited(table::losses::reconcile(service))));
-    workbook::register(sql::register(database::register(examples::of_tables(examples::of_records(service)))))
+    let service = database::register(examples::of_tables(examples::of_records(service)));
+    export::register(workbook::register(sql::register(service)))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.

@@ -111,7 +111,7 @@ fn upsert(sandbox: &Sandbox, record: Value) {
 
 #[test]
 fn documented_examples_match_the_responses() {
-    let sandbox = Sandbox::new(service_db::service());
+    let sandbox = Sandbox::new(service_db::service()).beside(&Sandbox::new(service_space::service()));
     sandbox.provide(databases::sql::ExampleEngine::resource());
     sandbox.provide(std::sync::Arc::new(service_support_workbook::READER));
     sandbox.run_examples();

@@ -17,7 +17,7 @@ pub use consume::*;
 pub use internal::*;
 pub use queue::*;
 #[doc(hidden)]
-pub use upgrades::UpgradeEventsRequest;
+pub use upgrades::{EraseEventsRequest, UpgradeEventsRequest};
 
 use changes::PublishChangesRequest;
 use delivery::{DeliverRequest, DispatchRequest, EndDeliveryRequest, PeekRequest, PeekResponse, SettleRequest};
@@ -75,6 +75,7 @@ endpoints! { event [BuiltIn, InPackages, LongJobs, StartsWork]:
     internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
     internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
     internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
+    internal frees Command EraseEvents(EraseEventsRequest) -> LeaveResponse, key topic;
     internal Command Subscribe(SubscribeRequest) -> LeaveResponse, key topic;
     internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse, key topic;
     internal Command Proceed(ProceedRequest) -> LeaveResponse, key topic;

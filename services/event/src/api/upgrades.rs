@@ -1,9 +1,11 @@
-//! The message with which `db` tells a topic that the fields of a table have changed.
+//! The messages with which `db` tells a topic that the fields of a table have changed, or that records are erased.
 
 use super::TOPIC;
 use wire::limits::Bound;
 
 const TABLE: Bound = Bound::bytes(0, 64);
+const ID: Bound = Bound::bytes(0, 256);
+const IDS: Bound = Bound::items(0, 1000).each(&ID);
 const ALTERATION: Bound = Bound::bytes(0, 512 << 10);
 
 wire::api_types! {
@@ -18,5 +20,18 @@ wire::api_types! {
         /// The changes, as JSON.
         #[schemars(transform = ALTERATION.on())]
         pub alteration: String,
+    }
+
+    /// Hides erased records in a table's earlier events.
+    pub struct EraseEventsRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the table, such as `shop/orders`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The ids of the records.
+        #[schemars(transform = IDS.on())]
+        pub ids: Vec<String>,
     }
 }

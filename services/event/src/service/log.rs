@@ -4,7 +4,7 @@
 //! the same name therefore lies before the new events, not among them.
 
 use super::positions::JUMPS;
-use super::upgrades;
+use super::{erasures, upgrades};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, read_id, show_id};
@@ -193,9 +193,11 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     let limit = if req.limit <= 0 { 25 } else { req.limit as usize };
     let from = log.first.saturating_add(u64::try_from(req.offset).unwrap_or(0));
     let found = view.scan(&EVENTS).from(&from).within(4 * REPLY_BYTES).take(limit)?;
-    let ev =
-        |(_, event): (u64, Event)| Ev { id: show_id(event.id), timestamp: event.at, message: event.public().message };
-    Ok(ReadResponse { events: found.into_iter().map(ev).collect() })
+    let ev = |(_, event): (u64, Event)| {
+        let Event { id, at, message, .. } = event.public();
+        Ok(Ev { id: show_id(id), timestamp: at, message: erasures::hide(view, at, message)? })
+    };
+    Ok(ReadResponse { events: found.into_iter().map(ev).collect::<Result<_>>()? })
 }
 
 /// Lists the topics that have events, or all of them.

@@ -6,6 +6,7 @@ mod dead;
 pub mod delayed;
 mod delays;
 pub mod delivery;
+mod erasures;
 mod examples;
 pub mod groups;
 mod lines;
@@ -72,6 +73,7 @@ pub fn service() -> Service {
             .query(share::holding)
             .query(survey::lag)
             .command(publish::upgrade)
+            .command(publish::erase)
             .command(triggers::members::subscribe)
             .command(triggers::members::unsubscribe)
             .command(triggers::members::proceed)
@@ -115,6 +117,7 @@ pub fn without_endpoints() -> Service {
         .row(&TOPIC)
         .table(&EVENTS)
         .table(&upgrades::UPGRADES)
+        .table(&erasures::ERASED)
         .table(&triggers::loops::LOOPS)
         .table(&triggers::loops::REPEATS)
         .table(&GROUPS)

@@ -76,7 +76,7 @@ impl GroupTx<'_, '_> {
         if !names::is_trigger(&self.group)
             && let Some(event) = read_event(self.tx, &self.group, open.seq)?
         {
-            protection.change = upgrades::table_of(&event.message).map(|table| (table, event.at));
+            protection.change = super::erasures::table_of(&event.message).map(|table| (table, event.at));
         }
         // The new writes of this attempt have the usual retention until the job has run.
         let (now, usual) = (self.tx.now(), self.tx.now().plus(usual_retention(&self.group)));

@@ -34,6 +34,15 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeEventsRequest) -> Result<LeaveResponse> 
     Ok(LeaveResponse {})
 }
 
+pub fn erase(tx: &mut Tx, req: EraseEventsRequest) -> Result<LeaveResponse> {
+    let Some(log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
+    super::erasures::add(tx, &req.table, &req.ids, log.last)?;
+    if let Some(dead) = dead_topic_of(&req.topic) {
+        tx.send(req.topic(dead))?.or_parked();
+    }
+    Ok(LeaveResponse {})
+}
+
 /// Appends events and returns their ids. An event that was delayed has its id already.
 pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)>) -> Result<Vec<String>> {
     append_marked(tx, events, 0)

@@ -1,8 +1,9 @@
 //! Delivers dead letters again, and reports those whose writes may be repeated.
 
 use super::dead::{DEAD, select, stored_name, take_each};
+use super::retry::read_event;
 use super::triggers::transfer;
-use super::{names, protection};
+use super::{erasures, names, protection};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::show_id;
@@ -10,7 +11,13 @@ use std::collections::BTreeMap;
 
 pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCounts> {
     let group = stored_name(tx, req.group, req.trigger)?;
-    let seqs = select(tx, &group, &req.ids, req.all)?;
+    let (mut seqs, mut erased) = (vec![], vec![]);
+    for seq in select(tx, &group, &req.ids, req.all)? {
+        if is_erased_change(tx, &group, seq)? { erased.push(seq) } else { seqs.push(seq) }
+    }
+    if !erased.is_empty() {
+        take_each(tx, &req.topic, &group, erased, |work, open| work.drop_copy(open.seq))?;
+    }
     let mut lapsed = BTreeMap::new();
     for seq in &seqs {
         if let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
@@ -25,6 +32,17 @@ pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCo
         counts.unprotected_ids.extend(tx.get_at(&DEAD, &(group.clone(), seq))?.is_none().then(|| show_id(id)));
     }
     Ok(counts)
+}
+
+/// Whether a dead letter would give a declared trigger a record that has been erased, other than to delete it.
+fn is_erased_change(tx: &Tx, group: &String, seq: u64) -> Result<bool> {
+    if !changes::is_topic(tx.key()) || tx.scan(&erasures::ERASED).first()?.is_none() {
+        return Ok(false);
+    }
+    match read_event(tx, group, seq)?.filter(|event| event.message.0.get("op").is_some_and(|op| op != "delete")) {
+        Some(event) => erasures::applies(tx, event.at, &event.message),
+        None => Ok(false),
+    }
 }
 
 fn deliver(tx: &mut Tx, topic: &str, group: &String, to: &str, seqs: Vec<u64>) -> Result<DeadLetterCounts> {

@@ -41,6 +41,7 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     // The copy of a failed event can be of any age, because each replay renews it.
     if tx.scan(&COPIES).first()?.is_none() {
         upgrades::forget(tx, oldest.as_ref().map(|event| event.at))?;
+        super::erasures::forget(tx, oldest.as_ref().map(|event| event.at))?;
     }
     match oldest {
         Some(oldest) => trim_at(tx, oldest.at)?,

@@ -6,6 +6,7 @@
 //!
 //! A record keeps its old names and dropped fields, because its consumer may be as old as the event.
 
+use super::erasures::{self, table_of};
 use crate::api::*;
 use crate::fields::{Alteration, DIGESTS, FieldChange, digest};
 use crate::trigger::EarlierForm;
@@ -48,7 +49,7 @@ pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
 /// Returns the current form of a message that was published at the time `at`.
 pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonObject> {
     let upgrades = missed(rows, at, &message)?;
-    Ok(upgraded(message, false, at, &upgrades))
+    Ok(upgraded(erasures::hide(rows, at, message)?, false, at, &upgrades))
 }
 
 /// Returns the current form of a [change](changes), as a declared trigger gets it.
@@ -59,15 +60,14 @@ pub fn change(rows: &impl Read, at: Time, message: &JsonObject) -> Result<JsonOb
 /// Returns the last forms that a message had before its current one, newest first.
 pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject, is_change: bool) -> Result<Vec<EarlierForm>> {
     let upgrades = missed(rows, at, message)?;
+    if !upgrades.is_empty() && !is_change && erasures::applies(rows, at, message)? {
+        return Ok(vec![]);
+    }
     let form = |count: usize| EarlierForm {
         message: upgraded(message.clone(), is_change, at, &upgrades[..count]),
         until: upgrades[count].received,
     };
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
-}
-
-pub fn table_of(message: &JsonObject) -> Option<String> {
-    Some(format!("{}/{}", message.0.get("database")?.as_str()?, message.0.get("table")?.as_str()?))
 }
 
 /// Returns whether an upgrade has followed a message. It reads one row for a change event, and none for any other.

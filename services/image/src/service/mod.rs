@@ -6,6 +6,8 @@ pub mod edit;
 mod end_users;
 mod handlers;
 mod public;
+mod record_files;
+mod variants;
 
 use crate::api::*;
 use public::{IMAGES, SIGNED};
@@ -51,6 +53,8 @@ pub fn service() -> Service {
         .query(commands::piece)
         .gather(Listing::of(&commands::KEPT, commands::list_entry).prefix(|req| &req.prefix))
         .command(commands::sweep)
+        .handler(record_files::strip)
+        .handler(record_files::serve_variant)
         .user_handler(Anybody, end_users::upload)
         .user_handler(Anybody, end_users::resize)
         .user_handler(Anybody, end_users::convert)

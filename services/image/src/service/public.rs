@@ -3,16 +3,12 @@
 //! A public URL names the picture's version in the parameter `v`. It serves the current picture whatever that parameter
 //! says, but caches may keep the response only if it names that picture.
 
-use super::edit::{Edit, check_inline};
+use super::variants::{self, Source};
 use crate::api::*;
-use sdk::blob::PIECE_BYTES;
-use sdk::memory::ContentCache;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
-use service_support_picture::{Format, Kind, WorkMemory};
 use service_support_rules::may_be_public;
-use std::sync::Arc;
 use std::time::Duration;
 
 pub static IMAGES: Route = Route::owned("images");
@@ -90,15 +86,16 @@ pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
         "" => Ok(0),
         given => given.parse().map_err(|_| BAD_EDIT.because(format!("{name}: must be a number of pixels"))),
     };
-    let fit = match param("fit") {
-        "" => Fit::default(),
-        word => {
-            serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: must be fill, cover or contain"))?
-        }
-    };
     let (name, format) = (visit.path.clone(), param("format").into());
     let version = i64::from_str_radix(version, 16).ok().map(Time);
-    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format, version })
+    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit: fit(param("fit"))?, format, version })
+}
+
+pub fn fit(word: &str) -> Result<Fit> {
+    if word.is_empty() {
+        return Ok(Fit::default());
+    }
+    serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: must be fill, cover or contain"))
 }
 
 /// Serves a picture that is not private, unless a rule limits who may read it.
@@ -135,54 +132,11 @@ async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
 async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details, .. }: Piece) -> Result<Served> {
     match (is_variant(&req), details.variants) {
         (false, _) => Ok(served),
-        (true, true) => variant(cx, req, served).await,
+        (true, true) => variants::serve(cx, Source::Picture(&req.name), &req, served).await,
         (true, false) => {
             Err(BAD_EDIT.because("w, h, format: allowed only for a picture uploaded with `variants: true`"))
         }
     }
-}
-
-/// Returns a variant from the node's cache, or makes it. The ETag of `first` is the digest of the stored picture.
-async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
-    let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
-    let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
-    let part = format!("variant {}x{} {:?} {format:?}", req.w, req.h, req.fit);
-    let make = || make_variant(cx, &req.name, &first, edit, format);
-    let made = ContentCache::of(cx).get_or_load(cx, &first.etag, part, make).await?;
-    // Many visitors can ask for a cached variant at once, so each gets a piece at a time. Any other variant is returned
-    // whole, because each piece would compute it again.
-    Ok(Arc::try_unwrap(made).unwrap_or_else(|cached| piece_of(&cached, req.at)))
-}
-
-fn piece_of(whole: &Served, at: i64) -> Served {
-    let at = at.unsigned_abs().min(whole.size);
-    let rest = &whole.content.0[at as usize..];
-    let content = Bytes(rest[..rest.len().min(PIECE_BYTES)].to_vec());
-    let (content_type, etag) = (whole.content_type.clone(), whole.etag.clone());
-    Served { content_type, etag, size: whole.size, at, content, ..Served::default() }
-}
-
-/// Reads the picture and applies `edit`. It fails unless every piece belongs to the picture that `first` describes.
-async fn make_variant(cx: &Cx, name: &str, first: &Served, edit: Edit, format: Option<Format>) -> Result<Served> {
-    let memory = WorkMemory::of(cx);
-    let input = memory.wait(cx, Kind::Input, first.size).await?;
-    // If the CPU pool is full, fail before reading megabytes for an anonymous visitor.
-    memory.compute(cx, |_| ()).await?;
-    let mut file = Vec::with_capacity(first.size as usize);
-    while (file.len() as u64) < first.size {
-        let next = piece(cx, name, file.len() as i64).await?.served;
-        if next.etag != first.etag {
-            return Err(REPLACED.because("the picture was replaced during the call"));
-        }
-        file.extend(next.content.0);
-    }
-    let apply = move |memory: &WorkMemory| {
-        let _input = &input;
-        edit.apply(&file, format, memory)
-    };
-    let encoded = memory.compute(cx, apply).await??;
-    check_inline(&encoded)?;
-    Ok(Served::content(&encoded.details.content_type, encoded.file))
 }
 
 async fn piece(cx: &Cx, name: &str, at: i64) -> Result<Piece> {

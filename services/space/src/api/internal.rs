@@ -124,6 +124,41 @@ wire::api_types! {
         #[schemars(transform = PLACE.on())]
         pub at: i64,
     }
+
+    /// Serve a piece of a record's file, or of a variant of it, at a signed link.
+    pub struct ServeRecordFileRequest {
+        /// The piece. Without a size and a format, it is one of the file itself.
+        pub variant: service_db::record_files::RecordVariantRequest,
+        /// The etag of the content whose first piece has been served. It is empty for the first piece.
+        #[schemars(transform = ID.on())]
+        pub etag: String,
+    }
+
+    /// List the files of records.
+    pub struct RecordFileNamesRequest {
+        /// The folder of their database.
+        #[schemars(transform = PREFIX.on())]
+        pub prefix: String,
+        /// The most names to return.
+        pub limit: i64,
+        /// The cursor from the previous page. Leave it empty for the first page.
+        pub cursor: String,
+    }
+
+    /// A page of the files of records.
+    pub struct RecordFileNamesResponse {
+        /// The names of their objects.
+        pub names: Vec<String>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// Delete the files of a database that has been dropped or replaced.
+    pub struct EmptyRecordFolderRequest {
+        /// The folder of the database.
+        #[schemars(transform = NAME.on())]
+        pub folder: String,
+    }
 }
 
 /// List objects without their URLs.

@@ -41,6 +41,10 @@ endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]
     internal frees Command Discard(DiscardRequest) -> DeleteResponse, key name;
     [RestoreStep] internal Query Piece(PieceRequest) -> Served, key name;
     [RestoreStep] internal Gather Names(NamesRequest) -> NamesResponse, page(objects: ListObject, 100..1000);
+    internal reads Handler ServeRecordFile(ServeRecordFileRequest) -> Served;
+    [RestoreStep]
+    internal Gather RecordFileNames(RecordFileNamesRequest) -> RecordFileNamesResponse, page(names: String, 100..1000);
+    internal Handler EmptyRecordFolder(EmptyRecordFolderRequest) -> DeleteResponse;
 }
 
 /// The largest object that Create and Update carry, in bytes.

@@ -7,6 +7,7 @@ use crate::api::*;
 use sdk::blob::{self, Blob, WRONG_PLACE};
 use sdk::prelude::*;
 use sdk::public::Served;
+use service_db::record_files::is_record_file;
 use service_support_common::{lifetime, media};
 use std::time::Duration;
 
@@ -18,6 +19,9 @@ const ONLY: &str = "";
 
 pub fn begin(tx: &mut Tx, req: BeginRequest) -> Result<CreateResponse> {
     let BeginRequest { name, terms, content, last } = req;
+    if !is_record_file(&name) {
+        check_name(&name)?;
+    }
     let url = links::permanent(&tx.links(), &name, &terms.visibility);
     let etag = open(tx, terms, OBJECT_BYTES_MAX, tx.now())?;
     part(tx, PartRequest { name, etag: etag.clone(), at: 0, content, last })?;
@@ -25,6 +29,7 @@ pub fn begin(tx: &mut Tx, req: BeginRequest) -> Result<CreateResponse> {
 }
 
 pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
+    check_name(&req.name)?;
     let UploadRequest { visibility, content_type, metadata, ttl, expires_in, max_bytes, .. } = req;
     let terms = Terms { visibility, content_type, metadata, ttl, ..Terms::default() };
     let until = links::until(tx, expires_in);
@@ -33,8 +38,7 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
 }
 
 /// Creates a pending write that must begin by `latest`, and returns its etag.
-fn open(tx: &mut Tx, terms: Terms, bytes_max: i64, latest: Time) -> Result<String> {
-    check_name(tx.key())?;
+pub fn open(tx: &mut Tx, terms: Terms, bytes_max: i64, latest: Time) -> Result<String> {
     is_public(&terms.visibility)?;
     replaced(tx, &terms)?;
     let etag = format!("{:016x}{:016x}", tx.random(), tx.random());
@@ -52,7 +56,7 @@ fn replaced(tx: &Tx, terms: &Terms) -> Result<Option<Object>> {
 }
 
 fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
-    let object = tx.get(&OBJECT)?;
+    let object = tx.get(object_row(tx))?;
     if !if_match.is_empty() && object.as_ref().is_none_or(|object| object.etag != if_match.trim_matches('"')) {
         return Err(CHANGED.because("if_match: the object has changed"));
     }
@@ -106,7 +110,7 @@ pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
 /// Handles a piece for an upload that has ended. A caller who lost the final response gets the object's size and etag.
 /// Further writes are refused.
 fn ended(tx: &Tx, req: &PartRequest) -> Result<Served> {
-    match tx.get(&OBJECT)?.filter(|object| object.etag == req.etag) {
+    match tx.get(object_row(tx))?.filter(|object| object.etag == req.etag) {
         Some(_) if req.last || !req.content.0.is_empty() => Err(ALREADY_EXISTS.because("Object already exists")),
         Some(object) => Ok(Served { size: object.blob.bytes, etag: object.etag, ..Served::default() }),
         None => Err(UPLOAD_ENDED.because("the upload has ended, or its object was deleted")),
@@ -118,7 +122,7 @@ fn complete(tx: &mut Tx, etag: String, blob: Blob, terms: Terms, old: Option<Obj
     let created = old.as_ref().map_or(modified, |old| old.created);
     if let Some(old) = old {
         let until = modified.plus(RETIRED_FOR);
-        let until = tx.due(&OBJECT)?.map_or(until, |due| due.min(until));
+        let until = tx.due(object_row(tx))?.map_or(until, |due| due.min(until));
         tx.put_at_until(&RETIRED, &old.etag, &old, until)?;
         discard_at(tx, &old.etag, until)?;
     }
@@ -130,7 +134,8 @@ fn complete(tx: &mut Tx, etag: String, blob: Blob, terms: Terms, old: Option<Obj
     let first = blob::read(tx, &CONTENT, &etag, &blob, 0)?;
     let content_type = media::sniff(&first, tx.key(), &terms.content_type).into();
     let (is_public, metadata) = (is_public(&terms.visibility)?, terms.metadata);
-    tx.put_until(&OBJECT, &Object { etag, blob, content_type, is_public, metadata, created, modified }, due)
+    let row = object_row(tx);
+    tx.put_until(row, &Object { etag, blob, content_type, is_public, metadata, created, modified }, due)
 }
 
 fn discard_at(tx: &mut Tx, etag: &str, due: Time) -> Result<()> {
@@ -139,7 +144,7 @@ fn discard_at(tx: &mut Tx, etag: &str, due: Time) -> Result<()> {
 
 pub fn discard(tx: &mut Tx, req: DiscardRequest) -> Result<DeleteResponse> {
     // The object's current content is never discarded.
-    if tx.get(&OBJECT)?.is_none_or(|object| object.etag != req.etag) {
+    if tx.get(object_row(tx))?.is_none_or(|object| object.etag != req.etag) {
         tx.delete_at(&PENDING, &req.etag)?;
         tx.delete_at(&RETIRED, &req.etag)?;
         tx.delete_at(&DECLARED, &(req.etag.clone(), ONLY.to_string()))?;

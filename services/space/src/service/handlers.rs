@@ -18,8 +18,9 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     Ok(UpdateResponse { url, etag })
 }
 
-/// Refuses to make an object public if a rule would keep its URL from working.
-async fn check_visibility(cx: &Cx, name: &str, visibility: &str) -> Result<()> {
+/// Refuses an invalid name, and refuses to make an object public if a rule would keep its URL from working.
+async fn check_target(cx: &Cx, name: &str, visibility: &str) -> Result<()> {
+    check_name(name)?;
     if visibility == PUBLIC && !links::may_be_public(cx, name).await? {
         let rule = "visibility: a rule limits who may read this name, so it cannot be public. Share it with \
             space.Download, or set the rule's `read` to `anybody`";
@@ -29,7 +30,11 @@ async fn check_visibility(cx: &Cx, name: &str, visibility: &str) -> Result<()> {
 }
 
 async fn write(cx: &Cx, name: String, terms: Terms, whole: &[u8]) -> Result<CreateResponse> {
-    check_visibility(cx, &name, &terms.visibility).await?;
+    check_target(cx, &name, &terms.visibility).await?;
+    write_pieces(cx, name, terms, whole).await
+}
+
+pub async fn write_pieces(cx: &Cx, name: String, terms: Terms, whole: &[u8]) -> Result<CreateResponse> {
     let piece =
         |at: usize| (Bytes(whole[at..whole.len().min(at + PIECE_BYTES)].to_vec()), at + PIECE_BYTES >= whole.len());
     let (content, last) = piece(0);
@@ -97,7 +102,7 @@ pub async fn relocate(cx: &Cx, source: HeadObject, name: String, visibility: Str
 }
 
 pub async fn duplicate(cx: &Cx, source: &HeadObject, name: String, visibility: String) -> Result<CreateResponse> {
-    check_visibility(cx, &name, &visibility).await?;
+    check_target(cx, &name, &visibility).await?;
     let HeadObject { content_type, metadata, ttl, size, .. } = source.clone();
     let terms = Terms { visibility, content_type, metadata, ttl, ..Terms::default() };
     let begin = BeginRequest { name: name.clone(), terms, last: size == 0, ..Default::default() };

@@ -6,6 +6,7 @@ mod handlers;
 mod links;
 mod list;
 mod queries;
+mod record_files;
 mod rows;
 
 use crate::api::*;
@@ -72,7 +73,7 @@ pub fn service() -> Service {
         .refuses::<MoveRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, BAD_VISIBILITY, ALREADY_EXISTS, UPLOAD_ENDED])
         .refuses::<DeleteManyRequest>(&[MISSING_NAME, BAD_NAME])
         .refuses::<SetRulesRequest>(&[BAD_RULE]);
-    examples(service)
+    examples(record_files::register(service))
 }
 
 fn examples(service: Service) -> Service {

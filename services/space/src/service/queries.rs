@@ -33,7 +33,7 @@ pub fn download(view: &View, req: DownloadRequest) -> Result<DownloadResponse> {
 /// Reads a piece. On the public route, a private object gets the same error as a missing one.
 pub fn piece(view: &View, req: PieceRequest) -> Result<Served> {
     let is_open = |object: &Object| object.is_public || !req.if_public;
-    let mut object = view.get(&OBJECT)?.filter(is_open).ok_or_else(not_found)?;
+    let mut object = view.get(object_row(view))?.filter(is_open).ok_or_else(not_found)?;
     if !req.etag.is_empty() && req.etag != object.etag {
         object = view.get_at(&RETIRED, &req.etag)?.filter(is_open).ok_or_else(not_found)?;
     }

@@ -7,9 +7,12 @@ use sdk::blob::{Blob, Blobs};
 use sdk::prelude::*;
 use sdk::public::Route;
 use sdk::resume::Declarations;
+use service_db::record_files::is_record_file;
 use std::collections::BTreeMap;
 
 pub static OBJECT: Row<Object> = Row::new("object").expiring();
+/// This takes the place of [`OBJECT`] for the file of a record, so that listings pass it by.
+pub static RECORD_FILE: Row<Object> = Row::new("record_file").expiring();
 /// Incomplete writes, by etag. Reads do not see them.
 pub static PENDING: Table<String, Pending> = Table::new("pending");
 /// Recently replaced content, by etag. It serves downloads in progress and links that were signed for it.
@@ -41,6 +44,11 @@ impl Object {
     pub fn visibility(&self) -> String {
         if self.is_public { PUBLIC } else { PRIVATE }.into()
     }
+}
+
+/// Returns the row that holds this entity's object.
+pub fn object_row(rows: &impl Read) -> &'static Row<Object> {
+    if is_record_file(rows.key()) { &RECORD_FILE } else { &OBJECT }
 }
 
 pub fn is_public(visibility: &str) -> Result<bool> {

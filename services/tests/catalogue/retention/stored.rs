@@ -33,6 +33,26 @@ pub const PROBES: &[Probe] = &[
         shows(on, age, "Send", message("another text"), MARK)
     }),
     ("comments", FEED, |on, age| feed_resumes(on, json!({"text": "Nice"}), age)),
+    ("db", "An entry of a history, with the files that only it holds", |on, age| {
+        call(
+            on,
+            "SetSchema",
+            json!({"database": "a", "tables": {"t": {"history": {"keep": format!("{CHOSEN_SECS}s")}}}}),
+        );
+        call(on, "Create", json!({"table": "a/t", "record": {"text": MARK}}));
+        shows(on, age, "History", json!({"table": "a/t"}), MARK)
+    }),
+    ("db", "The link of `BeginUpload`", |on, age| {
+        let space = with_file_field(on);
+        let begun = call(on, "BeginUpload", json!({"table": "a/t", "field": "f", "name": "a"}));
+        space.advance(age);
+        space.upload(begun["url"].as_str().unwrap(), b"text").is_ok()
+    }),
+    ("db", "A file that no record has taken, from the start of its upload", |on, age| {
+        with_file_field(on);
+        let file = call(on, "StoreFile", json!({"table": "a/t", "field": "f", "name": "a"}))["file"].take();
+        succeeds(on, age, "Create", json!({"table": "a/t", "record": {"f": file}}))
+    }),
     ("cron", "A replaced signing secret", |on, age| {
         call(on, "Schedule", json!({"id": "a", "name": "a", "interval": "@yearly", "callback": "https://a.test"}));
         call(on, "RotateSecret", json!({"id": "a", "overlap_seconds": CHOSEN_SECS}));
@@ -310,4 +330,11 @@ fn resets_password(on: &Sandbox, age: Duration, expiration: u64) -> bool {
     let code = call(on, "Outbox", json!({}))["mails"][0]["text"].take();
     let reset = json!({"email": EMAIL, "code": code, "new_password": PASSWORD, "confirm_password": PASSWORD});
     succeeds(on, age, "ResetPassword", reset)
+}
+
+/// Gives the table `a/t` the file field `f`, and returns the `space` that stores its files.
+fn with_file_field(db: &Sandbox) -> Sandbox {
+    let space = sandbox("space");
+    call(&db.clone().beside(&space), "SetSchema", json!({"database": "a", "tables": {"t": {"files": {"f": {}}}}}));
+    space
 }

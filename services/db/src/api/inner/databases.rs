@@ -192,6 +192,11 @@ addressed! {
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest GetByIdRequest;
     table: UpdateVectorsRequest ReadTextsRequest StoreVectorsRequest;
+    table: LocateFileRequest ConfirmFileRequest HistoryRequest UndeleteRequest TrimHistoryRequest ReadCascadesRequest;
+    upload.table: ReserveFileRequest;
+    history.table: ReadHistoryRequest;
+    undelete.table: ApplyUndeleteRequest;
+    erase.table: BeginErasureRequest;
     part: BuildRequest LookRequest IndexWordsRequest RebuildIndexesRequest;
     read.table: BeginReadRequest;
     step.part: BoundStepRequest FindNearestRequest;
@@ -199,6 +204,7 @@ addressed! {
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
     database: ReadTermsRequest ImportRequest;
+    database: CollectFilesRequest PurgeHistoryRequest AwaitErasuresRequest ConfirmErasuresRequest ListErasuresRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

@@ -6,6 +6,8 @@
 //! Commands are stored in messages, timers and idempotency records, so their names and bytes do not change.
 
 mod databases;
+mod files;
+mod history;
 mod losses;
 mod pages;
 mod queries;
@@ -17,6 +19,8 @@ mod vectors;
 mod watchers;
 
 pub use databases::*;
+pub use files::*;
+pub use history::*;
 pub use losses::*;
 pub use pages::*;
 pub use queries::*;
@@ -119,7 +123,7 @@ pub struct Committed {
 /// Delete a record.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct EraseRequest {
+pub struct DeleteRecordRequest {
     /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,

@@ -3,11 +3,11 @@
 use super::conversion::hold::Hold;
 use super::conversion::migrations;
 use super::integrity::tombstones::Replaced;
-use super::integrity::{deletion_rows, misfits, tombstones, user_tables};
+use super::integrity::{deletion_rows, misfits, numbers, tombstones, user_tables};
 use super::schema::catalog;
 use super::schema::catalog::{DATABASE, RESTORE};
 use super::vectors::{vector_records, vector_upkeep};
-use super::{deletion, schema_change};
+use super::{deletion, files, history, schema_change};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored::{self, INCARNATION};
@@ -96,11 +96,13 @@ pub fn drop_database(tx: &mut Tx, _: DropDatabaseRequest) -> Result<DropDatabase
     if tx.get(&DATABASE)?.is_none() && tx.get(&RESTORE)?.is_none() {
         return Err(catalog::no_database(tx));
     }
+    files::remove_all(tx)?;
     tx.delete_all().map(|()| DropDatabaseResponse {})
 }
 
 pub fn locate(view: &View, _: LocateDatabaseRequest) -> Result<DatabaseLocation> {
-    catalog::load(view).map(|_| DatabaseLocation::default().entity(view.key().into()))
+    catalog::load(view)?;
+    Ok(DatabaseLocation::default().entity(view.key().into()).files(files::folder(view)?))
 }
 
 pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<DatabaseLocation> {
@@ -112,13 +114,17 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
     }
     // Rows that cannot be read must not prevent the restore that replaces them.
     let replaced = tombstones::before_restore(tx).unwrap_or(Replaced { tombstones: vec![], is_incomplete: true });
+    let counters = numbers::before_restore(tx).unwrap_or_else(|_| numbers::Replaced::unreadable());
+    files::remove_all(tx)?;
     tx.delete_all()?;
     tx.put(&tombstones::REPLACED, &replaced)?;
-    let warnings = Vec::from_iter(replaced.warning());
+    tx.put(&numbers::REPLACED, &counters)?;
+    let warnings = replaced.warning().into_iter().chain(counters.warning()).collect();
+    let files = files::begin_restore(tx)?;
     if let Some(point) = req.point {
         tx.put(&migrations::RESTORING_TO, &point)?;
     }
-    tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings })
+    tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings, files })
 }
 
 pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<DatabaseLocation> {
@@ -139,6 +145,9 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
             schema_change::retire_indexes(&mut tx.section(&table.name), table)?;
         }
         tombstones::after_restore(tx)?;
+        numbers::after_restore(tx)?;
+        files::after_restore(tx)?;
+        history::removal::resume(tx, &schema)?;
         deletion::resume(tx)?;
         user_tables::follow_deletions(tx, &schema)?;
         tx.delete(&RESTORE)?;

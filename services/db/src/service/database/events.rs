@@ -8,7 +8,7 @@ use sdk::prelude::*;
 use serde_json::{Map, Value, json};
 use service_event::changes::{self, PublishChangesRequest};
 use service_event::fields::Alteration;
-use service_event::{News, PublishBatchRequest, UpgradeEventsRequest};
+use service_event::{EraseEventsRequest, News, PublishBatchRequest, UpgradeEventsRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An event omits the old and the new record if together they are larger than this.
@@ -21,13 +21,17 @@ const EVENTS_AT_ONCE: usize = 100;
 /// The events of one commit.
 pub struct Events {
     /// The id of the end user who made the changes, or empty.
-    user: String,
+    pub user: String,
     /// The id of the user on whose behalf a server or an endpoint made them, or empty.
     pub on_behalf_of: String,
+    /// Whether the deletions are erasures, whose records only triggers get.
+    pub erases: bool,
     by_topic: BTreeMap<String, Vec<News>>,
     bytes: usize,
     /// The changes for declared triggers, by topic.
     changes: BTreeMap<String, Vec<Batch>>,
+    /// The ids of the erased records, by a topic that may have their events and by the full name of their table.
+    erased: BTreeMap<(String, String), Vec<String>>,
 }
 
 /// The changes of one message.
@@ -38,8 +42,15 @@ struct Batch {
 
 impl Events {
     pub fn new(user: &str) -> Events {
-        let (by_topic, changes) = (BTreeMap::new(), BTreeMap::new());
-        Events { user: user.into(), on_behalf_of: String::new(), by_topic, bytes: 0, changes }
+        let (by_topic, changes, erased) = Default::default();
+        Events { user: user.into(), on_behalf_of: String::new(), erases: false, by_topic, bytes: 0, changes, erased }
+    }
+
+    /// Has the table's topics remove a record from its earlier events.
+    pub fn erase(&mut self, rows: &impl Read, schema: &Schema, table: &str, id: &str) {
+        for topic in topics(rows, schema, table) {
+            self.erased.entry((topic, format!("{}{table}", rows.key()))).or_default().push(id.into());
+        }
     }
 
     pub fn add(
@@ -74,7 +85,9 @@ impl Events {
             false => record.document().map(|document| table.declared.shown(document, &[]).to_string().len()),
         };
         let bytes = new.into_iter().chain(old).map(size).sum::<Result<usize>>()?;
-        if bytes > EVENT_BYTES_MAX || self.bytes + bytes > COMMIT_BYTES_MAX {
+        if self.erases && new.is_none() {
+            message.extend([("truncated".into(), true.into()), ("erased".into(), true.into())]);
+        } else if bytes > EVENT_BYTES_MAX || self.bytes + bytes > COMMIT_BYTES_MAX {
             message.insert("truncated".into(), true.into());
         } else {
             self.bytes += bytes;
@@ -143,18 +156,18 @@ impl Events {
                 tx.send(PublishBatchRequest::default().topic(topic.clone()).events(events.to_vec()))?.or_parked();
             }
         }
+        for ((topic, table), ids) in self.erased {
+            tx.send(EraseEventsRequest::default().topic(topic).table(table).ids(ids))?.or_parked();
+        }
         Ok(())
     }
 }
 
-/// Records in a new schema which of its tables have had triggers.
-pub fn note_triggers(old: Option<&Schema>, schema: &mut Schema) {
-    let mut triggered = old.map(|old| old.source.triggered.clone()).unwrap_or_default();
-    let declaring = schema.source.tables.iter().filter(|(_, table)| table.get("triggers").is_some());
-    triggered.extend(declaring.map(|(name, _)| name.clone()));
-    let names = schema.names();
-    triggered.retain(|name| names.contains(name.as_str()));
-    schema.source.triggered = triggered;
+/// Returns the topics that may have events of a table.
+pub fn topics(rows: &impl Read, schema: &Schema, table: &str) -> BTreeSet<String> {
+    let own = schema.tables.get(table).map(|table| table.topic.clone()).filter(|topic| !topic.is_empty());
+    let of_triggers = schema.source.triggered.contains(table).then(|| changes::topic_of(catalog::name(rows), table));
+    own.into_iter().chain(of_triggers).collect()
 }
 
 /// Has the table's topic apply an alteration to the events that it holds. `SetSchema` waits for these messages, so
@@ -162,12 +175,9 @@ pub fn note_triggers(old: Option<&Schema>, schema: &mut Schema) {
 pub fn upgrade(tx: &mut Tx, old: &Schema, table: &TableSchema, alteration: &Alteration) -> Result<()> {
     let request = UpgradeEventsRequest::default().table(format!("{}{}", tx.key(), table.name));
     let request = request.alteration(serde_json::json!(alteration).to_string());
-    let definitions = old.tables.get(&table.name).into_iter().chain([table]);
-    let mut topics: BTreeSet<_> = definitions.map(|table| table.topic.clone()).collect();
-    if old.source.triggered.contains(&table.name) {
-        topics.insert(changes::topic_of(catalog::name(tx), &table.name));
-    }
-    for topic in topics.into_iter().filter(|topic| !topic.is_empty()) {
+    let mut topics = topics(tx, old, &table.name);
+    topics.extend((!table.topic.is_empty()).then(|| table.topic.clone()));
+    for topic in topics {
         tx.send(request.clone().topic(topic))?.or_parked();
     }
     Ok(())

@@ -106,5 +106,55 @@ fn of_complete_writes(mut service: Service) -> Service {
     service = example::<TransactRequest>(service, "Get the records that a transaction wrote", request, response);
 
     let request = json!({"table": "blog/tags", "id": "1", "where": "uses == 0"});
-    example::<DeleteRequest>(service, "Delete a record only if it is unused", request, json!({}))
+    of_files(example::<DeleteRequest>(service, "Delete a record only if it is unused", request, json!({})))
 }
+
+fn of_files(mut service: Service) -> Service {
+    let jobs =
+        json!({"files": {"report": {}}, "numbers": {"number": {"format": "WO-{n:04}"}}, "history": {"keep": "7y"}});
+    let request = json!({"database": "field", "tables": {"jobs": jobs}});
+    let response = json!({"changed": true, "ready": true});
+    service = example::<SetSchemaRequest>(service, "Give a table a file, a number and a history", request, response);
+
+    let request = json!({"table": "field/jobs", "field": "report", "name": "report.txt", "content": "RG9uZQ=="});
+    let stored = json!({"file": {"id": FILE_ID, "name": "report.txt", "type": "text/plain", "size": 4}});
+    service = example::<StoreFileRequest>(service, "Store a small file", request, stored.clone());
+    let request = json!({"table": "field/jobs", "field": "report", "name": "film.mp4", "size": 15_000_000});
+    let response = json!({"id": UPLOAD_ID, "url": UPLOAD_LINK});
+    service = example::<BeginUploadRequest>(service, "Get a link for a large file", request, response);
+    let request = json!({"table": "field/jobs", "id": FILE_ID});
+    service = example::<FinishUploadRequest>(service, "Check a file that has arrived", request, stored);
+
+    let request = json!({"table": "field/jobs", "id": "1", "record": {"report": {"id": FILE_ID}}});
+    service =
+        example::<CreateRequest>(service, "Put the file into a record", request, json!({"id": "1", "version": 1}));
+    let (request, response) =
+        (json!({"table": "field/jobs", "id": "1", "file": FILE_ID}), json!({"content": "RG9uZQ=="}));
+    of_history(example::<ReadFileRequest>(service, "Read the file of a record", request, response))
+}
+
+fn of_history(mut service: Service) -> Service {
+    let job = json!({"table": "field/jobs", "id": "2"});
+    let request = json!({"table": "field/jobs", "id": "2", "record": {"title": "Roof"}});
+    service = example::<CreateRequest>(service, "Create a numbered record", request, json!({"id": "2", "version": 2}));
+    service = example::<DeleteRequest>(service, "Delete a record that has a history", job.clone(), json!({}));
+
+    let old = json!({"title": "Roof", "number": "WO-0002"});
+    let change =
+        json!({"id": "2", "version": 3, "at": "1970-01-01T00:00:00Z", "via": "server", "op": "delete", "old": old});
+    let request = json!({"table": "field/jobs", "op": "delete"});
+    service = example::<HistoryRequest>(service, "List the deleted records", request, json!({"changes": [change]}));
+    service = example::<UndeleteRequest>(service, "Undo a deletion", job, json!({"version": 4, "records": 1}));
+
+    let request = json!({"table": "blog/tags", "id": "2", "record": {"name": "tea"}});
+    service = example::<CreateRequest>(service, "Create a record to export", request, json!({"id": "2", "version": 6}));
+    let request = ExportRecordRequest::default().table("blog/tags".into()).id("2".into());
+    let record = json!({"name": "tea", "uses": 0, "id": "2"}).as_object().cloned().unwrap_or_default();
+    let item = ExportedRecord::default().table("tags".into()).record(sdk::JsonObject(record));
+    service = service.stream_example("Export a record with its cascade", request, vec![item]);
+    example::<EraseRequest>(service, "Erase a record", json!({"table": "blog/tags", "id": "2"}), json!({}))
+}
+
+const FILE_ID: &str = "00000000-0000-0000-0000-000000000000";
+const UPLOAD_ID: &str = "00000000-0000-0000-0000-000000000001";
+const UPLOAD_LINK: &str = "";

@@ -19,12 +19,13 @@ pub const KEPT_BYTES_MAX: usize = 2048;
 /// What a transaction may read for its checks, rules and references.
 pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 
-/// Returns the error for the limit `records`, `bytes`, `reply` or `reads`.
+/// Returns the error for the limit `records`, `bytes`, `reply`, `undelete` or `reads`.
 pub fn too_large(limit: &str) -> Error {
     TRANSACTION_TOO_LARGE.because(match limit {
         "records" => {
             format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: Delete has no such limit")
         }
+        "undelete" => format!("the deletion has changed over {RECORDS_MAX} records, which is more than can be undone"),
         "bytes" => format!("a transaction writes at most {BYTES_MAX} bytes of records"),
         "reply" => format!("returning: a reply has at most {RETURNED_BYTES_MAX} bytes of records"),
         _ => format!(

@@ -12,13 +12,15 @@
 //! | [`schema`] | Parses and stores a schema, resolves paths in it, and applies its types to queries. |
 //! | [`events`], [`screen`] | Publish changes; make the checks that need to know a request's sender. |
 //! | [`integrity`] | Keeps records in line with their schema and their references. |
+//! | [`files`], [`history`] | Keep the files and the history of records. |
 //! | [`vectors`] | Keeps a table's vectors current. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`rules`] | Evaluates rules and lookups for one end user. |
 //! | [`alteration`] | Renames, backfills and drops fields. |
 //! | [`reads`] | Runs queries and watches under the read rule. |
 //! | [`transaction`] | Makes writes. |
-//! | [`deletion`] | Deletes any number of records in steps. |
+//! | [`deletion`] | Deletes or erases any number of records in steps. |
+//! | [`uploads`] | Stores and reads the content of files. |
 //! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
@@ -29,6 +31,8 @@ pub mod conversion;
 pub mod deletion;
 pub mod events;
 mod examples;
+pub mod files;
+pub mod history;
 pub mod integrity;
 pub mod limits;
 pub mod reads;
@@ -38,6 +42,7 @@ pub mod schema;
 pub mod schema_change;
 mod screen;
 pub mod transaction;
+mod uploads;
 pub mod vectors;
 
 pub use schema::shape::unknown_keywords;
@@ -46,14 +51,14 @@ use crate::api::*;
 use crate::service::live::interests;
 use crate::service::vector;
 use conversion::migrations;
-use deletion::{cascade, user_erasure};
-use integrity::{deletion_rows, marks, misfits, tombstones, user_tables};
+use deletion::{cascade, erasure, user_erasure};
+use integrity::{deletion_rows, history_rows, marks, misfits, numbers, tombstones, user_tables};
 use reads::{near, shortcut, watchers};
 use rules::{address_use, permissions, trial};
 use schema::catalog;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
-use transaction::{imports, submit, transact};
+use transaction::{imports, submit, transact, undelete};
 use vectors::{embedding, vector_upkeep};
 
 const MISSING: &[Reason] = &[NO_DATABASE, RESTORING];
@@ -101,6 +106,9 @@ pub fn register(service: Service) -> Service {
         .table(&marks::ON_BEHALF_OF)
         .table(&cascade::STACK)
         .table(&cascade::OUTCOMES)
+        .table(&numbers::COUNTERS)
+        .row(&numbers::UNCOUNTED)
+        .row(&numbers::REPLACED)
         .table(&tombstones::TOMBSTONES)
         .row(&tombstones::OPENS_FILES)
         .row(&tombstones::REPLACED)
@@ -208,7 +216,58 @@ pub fn register(service: Service) -> Service {
         .audited(|req: SetSchemaRequest| Some(format!("database={}", req.database)))
         .audited(|req: DropDatabaseRequest| Some(format!("database={}", req.database)))
         .audited(|req: DeleteWhereRequest| Some(format!("table={}", req.table)));
-    examples::of_databases(conversion::register(service))
+    examples::of_databases(register_history(uploads::register(conversion::register(service))))
+}
+
+fn register_history(service: Service) -> Service {
+    service
+        .row(&history_rows::STATE)
+        .table(&history_rows::ENTRIES)
+        .table(&history_rows::ORDER)
+        .table(&history_rows::DETACHED)
+        .table(&history::removal::PURGES)
+        .table(&cascade::ERASING)
+        .table(&cascade::ERASED)
+        .query(|view, req| reads::history::read(view, req, None))
+        .command(|tx, req| undelete::undelete(tx, req, None))
+        .handler(erasure::erase)
+        .query(|view, req: inner::ReadHistoryRequest| reads::history::read(view, req.history, Some(&req.reader)))
+        .command(|tx, req: inner::ApplyUndeleteRequest| undelete::undelete(tx, req.undelete, Some(&req.reader)))
+        .command(history::removal::trim)
+        .command(erasure::begin)
+        .command(history::removal::purge)
+        .query(erasure::progress)
+        .command(erasure::confirm)
+        .query(erasure::list)
+        .query(erasure::cascades)
+        .ignore_in_retries(|apply: &mut inner::ApplyUndeleteRequest| apply.reader.email.clear())
+        .user_handler(Audience::Anybody, reads::history::read_as_user)
+        .user_handler(Audience::Anybody, undelete::undelete_as_user)
+        .refuses::<HistoryRequest>(&[
+            BAD_TABLE,
+            BAD_CURSOR,
+            BAD_QUERY,
+            NO_HISTORY,
+            NO_DATABASE,
+            NO_TABLE,
+            NOT_ALLOWED,
+            RESTORING,
+            MIGRATING,
+            NEEDS_INDEX,
+            LOOKUP_TOO_LARGE,
+        ])
+        .refuses::<UndeleteRequest>([TRANSACT_ERRORS, &[NO_HISTORY]].concat().leak())
+        .refuses::<EraseRequest>(&[
+            BAD_ID,
+            BAD_TABLE,
+            NO_DATABASE,
+            NO_TABLE,
+            INVALID_RECORD,
+            STILL_REFERENCED,
+            RESTORING,
+            FULL,
+        ])
+        .audited(|req: EraseRequest| Some(format!("table={}", req.table)))
 }
 
 /// A user may prove or change their email address, or move to another network, between two attempts of a write.

@@ -5,11 +5,11 @@
 
 use super::conversion::guard;
 use super::events::Events;
-use super::integrity::misfits;
+use super::integrity::{misfits, numbers};
 use super::rules::review;
 use super::schema::catalog;
 use super::transaction::imports;
-use super::{deletion, schema_change};
+use super::{deletion, files, schema_change};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::definition;
@@ -70,7 +70,15 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
             format!("a trigger needs each record that is deleted from {name}: use DeleteWhere with exists(id)");
         return Err(TABLE_IN_USE.because(detail));
     }
+    if schema.tables.get(&name).is_some_and(|table| table.history.is_some()) {
+        let detail =
+            format!("the history of {name} needs each record that is deleted: use DeleteWhere with exists(id)");
+        return Err(TABLE_IN_USE.because(detail));
+    }
     guard::check_write(tx, &name, false)?;
+    if schema.source.with_files.contains(&name) {
+        files::collector::sweep(tx)?;
+    }
     let mut section = tx.section(&name);
     guard::forget_all(&mut section)?;
     head::clear(&mut section, req)?;
@@ -96,6 +104,10 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);
     tx.section(&name).delete_all()?;
+    numbers::forget(tx, &name);
+    if old.source.with_files.contains(&name) {
+        files::collector::sweep(tx)?;
+    }
     guard::note_changed_fields(tx, &name, &[])?;
     deletion::cancel(tx, &old, &name)?;
     schema_change::replace(tx, Some(&old), source).map(|_| DropTableResponse {})

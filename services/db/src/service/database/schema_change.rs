@@ -3,9 +3,10 @@
 use super::integrity::{marks, misfits, user_tables};
 use super::rules::review;
 use super::schema::catalog::{DATABASE, SCHEMA, check_open, defined, load, stored};
+use super::schema::numbering::Numbering;
 use super::schema::syntax::bad;
 use super::schema::{Schema, Source, TableSchema, partial_index, vector_schema};
-use super::{alteration, deletion, events};
+use super::{alteration, deletion, history};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -70,7 +71,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     }
     let mut schema = Schema::parse(source)?;
     alteration::retire_names(old, &mut schema)?;
-    events::note_triggers(old, &mut schema);
+    schema.remember_declarations(old);
     let text = serde_json::to_string(&schema.source).map_err(|why| bad("tables", why))?;
     let changed = old.is_none_or(|old| old.source != schema.source);
     if changed {
@@ -101,6 +102,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         misfits::recount(&mut section, table)?;
     }
     user_tables::declare(tx, &schema)?;
+    history::removal::declare(tx, &schema)?;
     Ok(SetSchemaResponse { changed, ready, warnings })
 }
 
@@ -135,10 +137,23 @@ pub fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upg
     let has_other_checks = |old: &TableSchema| {
         old.types != table.types || old.json_schema != table.json_schema || old.references != table.references
     };
-    if is_upgraded || old.is_none_or(has_other_checks) {
+    let has_other_numbers = !table.numbers.is_empty() && old.is_none_or(|old| !has_same_sequences(old, table));
+    if has_other_numbers {
+        misfits::count_numbers(tx, table)?;
+    }
+    if is_upgraded || has_other_numbers || old.is_none_or(has_other_checks) {
         misfits::start(tx, table, &state)?;
     }
     state.save(tx).map(|_| ())
+}
+
+/// Whether the counters of the `old` definition cover all numbers of the new one.
+fn has_same_sequences(old: &TableSchema, table: &TableSchema) -> bool {
+    let is_known = |field: &str, numbering: &Numbering| {
+        let mut known = old.numbers.iter().filter(|(name, _)| table.declared.current(name) == field);
+        known.any(|(_, old)| numbering.continues(old, &table.declared))
+    };
+    table.numbers.iter().all(|(field, numbering)| is_known(field, numbering))
 }
 
 /// Continues the builds of a table's indexes. In a database, it then removes the indexes that they have replaced.

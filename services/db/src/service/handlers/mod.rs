@@ -1,6 +1,7 @@
 //! The handlers of the public endpoints that read, write and search records. They store nothing themselves, and call
 //! the entities of a table.
 
+pub mod export;
 pub mod get;
 pub mod groups;
 pub mod indexes;

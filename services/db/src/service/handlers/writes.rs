@@ -152,7 +152,7 @@ fn without_table(writes: &[CommitEntry]) -> Option<Result<Committed>> {
 
 /// Deletes a record of a standalone table with the command that also runs when the disk is full.
 async fn erase(cx: &Cx, target: Target, Write { id, if_version, .. }: Write) -> Result<()> {
-    let erase = async { call(cx, EraseRequest { table: target.pin(cx).await?, id, if_version }).await };
+    let erase = async { call(cx, DeleteRecordRequest { table: target.pin(cx).await?, id, if_version }).await };
     match Kind::Standalone.if_there(erase.await)? {
         Some(Done {}) => Ok(()),
         None => versions::check(None, false, if_version),

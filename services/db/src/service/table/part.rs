@@ -24,13 +24,16 @@ pub struct Part {
 }
 
 pub fn has(rows: &impl Read, id: &str) -> Result<bool> {
-    Ok(rows.get_at(&ENTRIES, &index::entry_of_id(id))?.is_some())
+    Ok(created(rows, id)?.is_some())
+}
+
+/// Returns the version at which the record with this id was created.
+pub fn created(rows: &impl Read, id: &str) -> Result<Option<i64>> {
+    rows.get_at(&ENTRIES, &index::entry_of_id(id))
 }
 
 pub fn record(rows: &impl Read, id: &str) -> Result<Option<Record>> {
-    rows.get_at(&ENTRIES, &index::entry_of_id(id))?
-        .map(|created| row_at(rows, created)?.upgraded(&upgrades::of(rows)?))
-        .transpose()
+    created(rows, id)?.map(|created| row_at(rows, created)?.upgraded(&upgrades::of(rows)?)).transpose()
 }
 
 impl Part {

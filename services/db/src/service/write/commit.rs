@@ -90,7 +90,7 @@ pub fn commit(tx: &mut Tx, CommitRequest { writes, .. }: CommitRequest) -> Resul
 }
 
 /// Deletes one record. This is a separate endpoint, so that it can be allowed when the disk is full.
-pub fn erase(tx: &mut Tx, EraseRequest { table, id, if_version }: EraseRequest) -> Result<Done> {
+pub fn erase(tx: &mut Tx, DeleteRecordRequest { table, id, if_version }: DeleteRecordRequest) -> Result<Done> {
     let writes = vec![CommitEntry { op: Op::Delete, id, record: ObjectText::default().0, unset: vec![], if_version }];
     commit(tx, CommitRequest { table, writes }).map(|_| Done {})
 }

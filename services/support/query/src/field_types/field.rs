@@ -48,6 +48,10 @@ pub struct FieldType {
     pub is_required: bool,
     /// Whether `db` sets the field to the time of a write.
     pub is_stamped: bool,
+    /// Whether the table's `numbers` list the field.
+    pub is_numbered: bool,
+    /// Whether the table's `files` list the field.
+    pub holds_files: bool,
     /// Whether the field has `x-order = "unaccent"`.
     pub is_alphabetical: bool,
     /// What a new record gets if it lacks the field.

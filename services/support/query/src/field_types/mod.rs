@@ -40,13 +40,18 @@ pub fn compile(tables: &Map<String, Value>) -> BTreeMap<String, TableTypes> {
     let numbered: Vec<String> =
         all.iter().filter(|(_, table)| table.has_integer_ids()).map(|(name, _)| normalized(name)).collect();
     for (name, table) in &mut all {
-        for (field, text) in entries(&tables[name]["references"]) {
-            let target = text.as_str().and_then(|text| text.split_whitespace().next()).unwrap_or_default();
+        for (field, reference) in entries(&tables[name]["references"]) {
+            let target = referenced_table(reference).unwrap_or_default();
             let is_integer = numbered.contains(&normalized(target));
             table.declare(field).assigned = Some(if is_integer { Kind::IntegerId } else { Kind::Id });
         }
     }
     all
+}
+
+/// Returns the table that an entry of `references` names. It is written as `"teams cascade"`, or as an object.
+pub fn referenced_table(reference: &Value) -> Option<&str> {
+    reference.get("table").unwrap_or(reference).as_str()?.split_whitespace().next()
 }
 
 impl TableTypes {
@@ -80,6 +85,16 @@ impl TableTypes {
                 }
                 _ => {}
             }
+        }
+        for (name, _) in entries(&definition["numbers"]) {
+            let field = table.declare(name);
+            field.assigned = Some(Kind::Text);
+            field.is_numbered = true;
+        }
+        for (name, declaration) in entries(&definition["files"]) {
+            let field = table.declare(name);
+            field.assigned = Some(if declaration.get("max").is_some() { Kind::List } else { Kind::Object });
+            field.holds_files = true;
         }
         for (name, value) in entries(&definition["backfill"]) {
             table.declare(name).default.get_or_insert_with(|| value.clone());

@@ -5,12 +5,12 @@ pub mod defaults;
 pub mod old_names;
 
 use super::conversion::migrations;
-use super::events;
-use super::integrity::{deletion_rows, marks};
+use super::integrity::{deletion_rows, history_rows, marks};
 use super::rules::review;
 use super::schema::declared::Declared;
 use super::schema::syntax::bad;
 use super::schema::{Schema, TableSchema, declared, names};
+use super::{events, files};
 use crate::api::*;
 use crate::service::index::{State, indexed_names};
 use crate::service::record::field;
@@ -68,6 +68,8 @@ fn listed_names(table: &TableSchema) -> BTreeSet<String> {
 /// Returns the top-level names that a table's definition describes.
 fn defined_names(table: &TableSchema) -> BTreeSet<String> {
     let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());
+    let same = table.references.values().flat_map(|to| &to.same).map(|(own, _)| own);
+    let others = others.chain(table.files.keys()).chain(same);
     others.chain(table.vector.iter().map(|vector| &vector.field)).cloned().chain(listed_names(table)).collect()
 }
 
@@ -125,6 +127,11 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     }
 
     let (version, at) = (state.head.version, tx.now());
+    history_rows::note_changes(&mut tx.section(&table.name), version, &changes)?;
+    let drops_values = changes.iter().any(|change| matches!(change, FieldChange::Drop(_)));
+    if drops_values && schema.source.with_files.contains(&table.name) {
+        files::collector::sweep(tx)?;
+    }
     let mut all = upgrades::of(&tx.read_section(&table.name))?;
     all.retain(|upgrade| !upgrade.is_finished() || upgrade.at.plus(2 * history::KEPT_FOR) > at);
     for change in changes {

@@ -3,8 +3,12 @@
 use super::state::{self, Conversion, QUEUE, has_value};
 use super::{guard, migrations};
 use crate::api::*;
+use crate::service::database::files;
 use crate::service::database::integrity::fields::Data;
-use crate::service::database::integrity::{deletion_rows, fields, marks, references, tombstones};
+use crate::service::database::integrity::{
+    deletion_rows, fields, history_rows, marks, numbers, references, same, tombstones,
+};
+use crate::service::database::limits::{READ_BUDGET, explained};
 use crate::service::database::schema::{Schema, TableSchema, catalog};
 use crate::service::database::vectors::vector_records;
 use crate::service::index::{definition, unique};
@@ -38,7 +42,7 @@ pub fn store<'a>(
     }
     let (own, later) = running.split_at_mut(at + 1);
     let (defaults, filled) = (fields::defaults(table), own[at].filled(table));
-    let writer = Writer { tables: BTreeMap::new(), bytes: 0 };
+    let writer = Writer { schema, tables: BTreeMap::new(), bytes: 0 };
     let mut batch =
         Batch { schema, table, conversion: &mut own[at], later, defaults, filled, changed: BTreeSet::new(), writer };
     let taken = batch.run(tx, results)?;
@@ -130,7 +134,7 @@ impl<'a> Batch<'a, '_> {
         let mut new = old.clone();
         new.retain(|name, _| !result.unset.contains(name));
         new.extend(result.set.0);
-        self.writer.write(tx, self.table, &record.id, Some((record, old)), &new).map(drop)
+        self.writer.write(tx, self.table, &record.id, Some((record, old)), new).map(drop)
     }
 
     fn put(&mut self, tx: &mut Tx, SplitRecord { table, mut record }: SplitRecord) -> Result<()> {
@@ -151,9 +155,10 @@ impl<'a> Batch<'a, '_> {
         let mut new = fields::requested(table, old.as_ref(), &write)?;
         if held.is_none() {
             fields::stamp(table, None, &write.record.0, &mut new, None, tx.now());
+            numbers::assign(tx, table, &mut new)?;
             tombstones::claim(tx, self.schema, &table.name, &id, None, false)?;
         }
-        self.writer.write(tx, table, &id, held.as_ref().zip(old.as_ref()), &new).map(drop)
+        self.writer.write(tx, table, &id, held.as_ref().zip(old.as_ref()), new).map(drop)
     }
 
     fn fill(&mut self, tx: &mut Tx, record: &Record, old: &Data, mut result: ConvertedRecord) -> Result<()> {
@@ -173,7 +178,7 @@ impl<'a> Batch<'a, '_> {
                 None => None,
             };
         }
-        let version = self.writer.write(tx, table, &record.id, Some((record, old)), &new)?;
+        let version = self.writer.write(tx, table, &record.id, Some((record, old)), new.clone())?;
         let mut section = tx.section(&table.name);
         let key = (self.conversion.number, position);
         for name in self.filled.iter().filter(|name| had_value(name) && old.get(*name) != new.get(*name)) {
@@ -209,7 +214,7 @@ impl<'a> Batch<'a, '_> {
             migrations::set_unwritten_since(&mut section, &state, unwritten_since)?;
             state.save(&mut section)?;
         }
-        Ok(())
+        history_rows::note_conversion(&mut tx.section(&self.table.name))
     }
 }
 
@@ -246,8 +251,9 @@ pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) -> Result<()> 
     Ok(())
 }
 
-/// Writes records with their index entries and the change log, but without events.
+/// Writes records with their index entries and the change log, but without events or entries in their history.
 struct Writer<'a> {
+    schema: &'a Schema,
     tables: BTreeMap<&'a str, Target>,
     bytes: usize,
 }
@@ -279,12 +285,14 @@ impl<'a> Writer<'a> {
         table: &'a TableSchema,
         id: &str,
         old: Option<(&Record, &Data)>,
-        new: &Data,
+        mut new: Data,
     ) -> Result<i64> {
-        if let Some((record, _)) = old.filter(|(_, data)| *data == new) {
+        let (held, old) = old.unzip();
+        let added = files::values::admit(tx, table, old, &mut new, &mut |_, _, _| Ok(true))?;
+        let new = &new;
+        if let Some(record) = held.filter(|_| old == Some(new)) {
             return Ok(record.version);
         }
-        let (held, old) = old.unzip();
         if let Some(problem) = references::dangling(tx, table, old, new)? {
             return Err(MISSING_REFERENCE.because(problem));
         }
@@ -310,6 +318,15 @@ impl<'a> Writer<'a> {
         }
         let record = Record { id: id.into(), created: held.map_or(version, |held| held.created), version, json };
         vector_records::follow(&mut section, table, record.created, old, new)?;
-        unique::refuse(&state.own.replace(&mut section, held, &record)?).map(|()| version)
+        unique::refuse(&state.own.replace(&mut section, held, &record)?)?;
+        drop(section);
+        for suspect in same::suspects(self.schema, table, old, new) {
+            suspect.check(tx, table, id, new, &mut { READ_BUDGET }).map_err(|error| explained(error, false))?;
+        }
+        numbers::count(tx, table, new)?;
+        if self.schema.source.with_files.contains(&table.name) {
+            files::follow(tx, &history_rows::key_of(&table.name, &record), (old, Some(new)), &added, None)?;
+        }
+        Ok(version)
     }
 }

@@ -123,7 +123,7 @@ fn reads(condition: &str, field: &str) -> bool {
 
 /// Returns whether any rule or lookup of the database may read a field of this name.
 pub fn is_mentioned(schema: &Schema, field: &str) -> bool {
-    let parts = schema.source.tables.values().flat_map(|table| [&table["rules"], &table["fields"]]);
+    let parts = schema.source.tables.values().flat_map(|table| [&table["rules"], &table["fields"], &table["history"]]);
     let rules = parts.filter_map(|part| part.as_object()).flat_map(|part| part.values());
     rules.chain(schema.source.lookups.values()).filter_map(|text| text.as_str()).any(|text| reads(text, field))
 }

@@ -23,6 +23,7 @@ mod state;
 mod survey;
 
 use super::integrity::fields::Data;
+use super::integrity::history_rows;
 use super::schema::{TableSchema, catalog};
 use crate::api::*;
 use crate::service::record::stored::{self, Record};
@@ -83,6 +84,7 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
         (ConversionStep::Begin, _) => {
             let defined = catalog::defined(tx, &schema, &table)?;
             begin(&mut tx.section(&table), defined, &mut running, &req)?;
+            history_rows::note_conversion(&mut tx.section(&table))?;
         }
         (ConversionStep::Cancel, _) => {
             for conversion in running.extract_if(.., |it| req.name.is_empty() || it.name == req.name) {

@@ -4,8 +4,8 @@ use super::batch::resolve;
 use super::state::{Conversion, has_value};
 use crate::api::inner::*;
 use crate::api::*;
-use crate::service::database::integrity::fields;
 use crate::service::database::integrity::fields::Data;
+use crate::service::database::integrity::{fields, numbers};
 use crate::service::database::schema::{TableSchema, catalog};
 use crate::service::database::vectors::vector_records;
 use crate::service::index::unique;
@@ -29,6 +29,7 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
             let write = Write::default().record(JsonObject(data));
             data = fields::requested(table, None, &write)?;
             fields::stamp(table, None, &write.record.0, &mut data, None, view.now());
+            numbers::preview(table, &mut data, view.now(), tried.records.len());
         }
         if let Some(mut result) = results.next() {
             resolve(table, &mut result)?;

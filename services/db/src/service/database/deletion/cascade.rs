@@ -13,6 +13,8 @@
 
 use crate::api::inner::*;
 use crate::api::*;
+use crate::service::database::events::Events;
+use crate::service::database::history::removal;
 use crate::service::database::integrity::fields::Data;
 use crate::service::database::integrity::marks::{Cascade, Pass};
 use crate::service::database::integrity::references::{Plan, Position};
@@ -22,7 +24,7 @@ use crate::service::database::transaction::Transaction;
 use crate::service::index::definition;
 use crate::service::query::rule::User;
 use crate::service::record::stored::{self, Record};
-use crate::service::table::head::DROPPED_FOR;
+use crate::service::table::head::{DROPPED_FOR, TableState};
 use crate::service::table::part;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
@@ -31,6 +33,17 @@ use service_support_common::test_limits::Limit;
 pub static STACK: Table<(String, i64), Visit> = Table::new("cascade_stack");
 /// How the cascade of each `Delete` has ended. It is kept for as long as the call may be retried.
 pub static OUTCOMES: Table<String, CascadeOutcome> = Table::new("cascade_outcomes").expiring_with_grace();
+/// The running cascades that erase their records, by id.
+pub static ERASING: Table<String, Eraser> = Table::new("cascade_erasures");
+/// The calls of `Erase` by their time, table and id, so that a restore can list those that it undoes.
+pub static ERASED: Table<(i64, (String, String)), ()> = Table::new("erased");
+
+/// What has asked for an erasure.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub enum Eraser {
+    Call,
+    DeletedUser,
+}
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 pub const STEP_RECORDS: Limit<usize> = Limit { normal: 200, in_tests: 8 };
@@ -54,6 +67,7 @@ pub struct Visit {
 pub fn advance(tx: &mut Tx, schema: &Schema, cascade: Cascade) -> Result<Option<CascadeOutcome>> {
     let transaction = Transaction::new(schema, Some(User { id: cascade.user.clone(), ..Default::default() }));
     let transaction = transaction.on_behalf_of(marks::on_behalf_of(tx, &cascade.id)?);
+    let transaction = transaction.step_of(cascade.id.clone(), tx.get_at(&ERASING, &cascade.id)?.is_some());
     let mut walk = Walk { schema, cascade, transaction, stack: vec![], reads: 0, bytes: 0 };
     let outcome = match walk.run(tx) {
         Err(error) if error.is_refusal() && walk.cascade.pass != Pass::Remove => Some(refused(error)),
@@ -79,11 +93,31 @@ pub fn end(tx: &mut Tx, schema: &Schema, cascade: &Cascade, outcome: &CascadeOut
     if cascade.depth > 0 {
         tx.delete_range(&STACK, &(cascade.id.clone(), 0), &(cascade.id.clone(), cascade.depth));
     }
+    if let Some(eraser) = tx.get_at(&ERASING, &cascade.id)? {
+        tx.delete_at(&ERASING, &cascade.id)?;
+        if outcome.reason.is_empty() {
+            erase_remains(tx, schema, (&cascade.table, &cascade.root), eraser)?;
+        }
+    }
     if !cascade.is_part_of_query {
         tx.delete_at(&marks::ON_BEHALF_OF, &cascade.id)?;
         tx.put_at_until(&OUTCOMES, &cascade.id, outcome, tx.now().plus(DROPPED_FOR))?;
     }
     cascade.forget(tx, schema)
+}
+
+/// Erases what the deleted records with this id have left in histories and events.
+pub fn erase_remains(tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), eraser: Eraser) -> Result<()> {
+    if eraser == Eraser::Call {
+        tx.put_at(&ERASED, &(tx.now().0, (table.into(), id.into())), &())?;
+    }
+    if !schema.source.with_history.is_empty() {
+        let last = TableState::load(&tx.read_section(table))?.head.version;
+        removal::begin_purge(tx, &(table.into(), (id.into(), last)), 0)?;
+    }
+    let mut events = Events::new("");
+    events.erase(tx, schema, table, id);
+    events.publish(tx)
 }
 
 pub fn outcome(view: &View, req: AwaitCascadeRequest) -> Result<CascadeOutcome> {

@@ -4,6 +4,7 @@
 //! for more records goes on when that has ended.
 
 pub mod cascade;
+pub mod erasure;
 pub mod user_erasure;
 
 use super::conversion::guard;

@@ -1,9 +1,10 @@
-//! Deletes the records of deleted users from the [tables of users](crate::service::database::integrity::user_tables), and lists those that remain.
+//! Erases the records of deleted users from the [tables of users](crate::service::database::integrity::user_tables), and lists those that remain.
 //!
 //! `user` repeats its request until it gets an answer, so a database that has to wait stores nothing and stays silent.
 //! A table that a migration has closed need not wait, because the deletion depends on no value that is being converted.
 
-use super::cascade;
+use super::cascade::{self, Eraser};
+use super::erasure;
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::integrity::{marks, user_tables};
@@ -45,6 +46,7 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
     let (mut progress, mut has_begun) = (Progress::Done, false);
     for table in tables {
         if !part::has(&tx.read_section(table), id)? {
+            cascade::erase_remains(tx, &schema, (table, id), Eraser::DeletedUser)?;
             continue;
         }
         let is_running = marks::running(tx)?.iter().any(|cascade| cascade.table == table && cascade.root == id);
@@ -69,14 +71,10 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
 
 /// Begins a record's cascade and takes its first step, which completes a small one. Returns false if it must wait.
 fn begin(tx: &mut Tx, schema: &Schema, table: &str, root: &str) -> Result<bool> {
-    let id = match marks::begin_or_join(tx, schema, table, root, "", "") {
-        Err(error) if error.is(&FULL) => return Ok(false),
-        begun => begun?,
-    };
-    let begun = marks::running(tx)?.into_iter().find(|cascade| cascade.id == id).expect("the cascade has been stored");
-    let Some(outcome) = cascade::advance(tx, schema, begun)? else { return Ok(true) };
-    tx.cancel_timer(&marks::timer(&id))?;
-    Ok(outcome.reason.is_empty())
+    match erasure::begin_cascade(tx, schema, (table, root), "", Eraser::DeletedUser) {
+        Err(error) if error.is(&FULL) => Ok(false),
+        begun => Ok(begun?.1.is_none_or(|outcome| outcome.reason.is_empty())),
+    }
 }
 
 fn stop_following(tx: &mut Tx) -> Result<Progress> {

@@ -193,3 +193,9 @@ fn timestamp(now: Time) -> String {
     let ((year, month, day), (hour, minute, second, ms)) = (at.to_calendar_date(), at.to_hms_milli());
     format!("{year:04}-{:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z", u8::from(month))
 }
+
+/// Returns the refusal of a change to a field that the caller may not set.
+pub fn protected(name: &str, why: &str) -> Error {
+    let (error, rule) = (PROTECTED_FIELD.because(format!("{name}: {why}")), Some(format!("fields.{name}")));
+    error.with_failed_at(|failed_at| failed_at.rule = rule)
+}

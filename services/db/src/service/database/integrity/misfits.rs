@@ -1,7 +1,7 @@
 //! Finds the stored records that do not fit a table's schema or references. They are reported, and never repaired.
-//! The same pass stores the records that have been [upgraded](upgrades).
+//! The same pass stores the records that have been [upgraded](upgrades), and moves the counters past their [numbers].
 
-use super::references;
+use super::{numbers, references, same};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::schema::{TableSchema, catalog};
@@ -42,11 +42,22 @@ pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()>
     let is_rewritten = upgrades::of(tx)?.iter().all(Upgrade::is_finished);
     let has_stamps = table.types.fields().any(|(_, field)| field.is_stamped);
     let has_checks = table.json_schema.is_some() || !table.references.is_empty() || has_stamps;
+    let has_checks = has_checks || !table.numbers.is_empty();
     if state.head.count == 0 || (!has_checks && is_rewritten) {
         return forget(tx);
     }
     tx.put(&PROGRESS, &Progress { until: state.head.version, unchecked: state.head.count, ..Default::default() })?;
     check_after(tx, BUILD_PAUSE)
+}
+
+/// Moves the counters past the stored numbers of a table whose `numbers` have changed. If that takes more than one
+/// batch, it is left to the check, which the caller must [`start`].
+pub fn count_numbers(tx: &mut Tx, table: &TableSchema) -> Result<()> {
+    let records = batch(tx, 0)?;
+    if continues(tx, &records)?.is_some() {
+        return tx.put(&numbers::UNCOUNTED, &());
+    }
+    records.iter().try_for_each(|record| numbers::count(tx, table, &stored::object(&record.json)?))
 }
 
 /// Returns whether every record of the table in this section is known to fit its definition.
@@ -71,6 +82,7 @@ pub fn recount(tx: &mut Tx, table: &TableSchema) -> Result<()> {
 
 pub fn forget(tx: &mut Tx) -> Result<()> {
     tx.cancel_timer(TIMER)?;
+    tx.delete(&numbers::UNCOUNTED)?;
     tx.delete(&PROGRESS)
 }
 
@@ -93,10 +105,11 @@ fn misfits(rows: &impl Read, table: &TableSchema, records: &[Record]) -> Result<
     let mut found = vec![];
     for record in records {
         let data = stored::object(&record.json)?;
-        let problem = match table.problem(&record.id, &data)? {
-            None => references::dangling(rows, table, None, &data)?.or_else(|| table.undeclared(&data)),
-            problem => problem,
-        };
+        let mut problem = table.problem(&record.id, &data)?;
+        if problem.is_none() {
+            let of_references = references::dangling(rows, table, None, &data)?.or(same::problem(rows, table, &data)?);
+            problem = of_references.or_else(|| table.undeclared(&data));
+        }
         found.extend(problem.map(|problem| Misfit { id: record.id.clone(), problem }));
     }
     Ok(found)
@@ -123,6 +136,12 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
     progress.misfits.truncate(MISFITS_KEPT);
     let next = continues(&section, &records)?.filter(|last| *last < progress.until);
     rewrite(&mut section, &records, next.is_none())?;
+    if section.get(&numbers::UNCOUNTED)?.is_some() {
+        records.iter().try_for_each(|record| numbers::count(&mut section, table, &stored::object(&record.json)?))?;
+        if next.is_none() {
+            section.delete(&numbers::UNCOUNTED)?;
+        }
+    }
     match next {
         Some(last) => {
             (progress.after, progress.unchecked) = (last, (progress.unchecked - records.len() as i64).max(1));

@@ -18,33 +18,36 @@ use std::ops::ControlFlow;
 
 /// The most rows and bytes of one [`Position::read`].
 const PAGE: Budget = Budget { rows: 200, bytes: 512 << 10 };
+/// An estimate of what an entry of a history takes besides its record.
+const HISTORY_ENTRY_BYTES: usize = 1 << 10;
 
-/// Describes the first of a record's [`missing`] references.
+/// Describes the first of a record's [`changed`] references whose target does not exist.
 pub fn dangling(rows: &impl Read, table: &TableSchema, old: Option<&Data>, new: &Data) -> Result<Option<String>> {
-    Ok(missing(rows, table, old, new)?.first().map(|(field, _)| describe_missing(field, &table.references[*field])))
-}
-
-/// Returns the field and the id of each reference in `new` whose target does not exist. References that are the same in
-/// `old` are skipped.
-pub fn missing<'a>(
-    rows: &impl Read,
-    table: &'a TableSchema,
-    old: Option<&Data>,
-    new: &Data,
-) -> Result<Vec<(&'a str, String)>> {
-    let mut found = vec![];
-    for (field, reference) in &table.references {
-        let changed = new.get(field).filter(|value| Some(*value) != old.and_then(|old| old.get(field)));
-        let Some(id) = changed.and_then(|value| value.as_str()) else { continue };
-        if !exists(rows, reference, id)? {
-            found.push((field.as_str(), id.into()));
+    for (field, id) in changed(table, old, new) {
+        if !exists(rows, &table.references[field], id)? {
+            return Ok(Some(describe_missing(field, &table.references[field])));
         }
     }
-    Ok(found)
+    Ok(None)
+}
+
+/// Returns the field and the id of each reference in `new` that is not the same in `old`.
+pub fn changed<'a, 'b>(table: &'a TableSchema, old: Option<&Data>, new: &'b Data) -> Vec<(&'a str, &'b str)> {
+    let id = |field: &str| new.get(field).filter(|value| Some(*value) != old.and_then(|old| old.get(field)))?.as_str();
+    table.references.keys().filter_map(|field| Some((field.as_str(), id(field)?))).collect()
 }
 
 pub fn exists(rows: &impl Read, reference: &Reference, id: &str) -> Result<bool> {
-    Ok(id.len() <= ID_BYTES_MAX && part::has(&rows.read_section(&reference.table), id)?)
+    Ok(created_of(rows, reference, id)?.is_some())
+}
+
+pub fn target(rows: &impl Read, reference: &Reference, id: &str) -> Result<Option<Record>> {
+    if id.len() > ID_BYTES_MAX { Ok(None) } else { part::record(&rows.read_section(&reference.table), id) }
+}
+
+/// Returns the version at which the target of a reference was created, without reading that record.
+pub fn created_of(rows: &impl Read, reference: &Reference, id: &str) -> Result<Option<i64>> {
+    if id.len() > ID_BYTES_MAX { Ok(None) } else { part::created(&rows.read_section(&reference.table), id) }
 }
 
 fn describe_missing(field: &str, reference: &Reference) -> String {
@@ -78,7 +81,7 @@ impl Restriction<'_> {
 }
 
 /// Returns up to `limit` records of `child` that refer to `id`.
-fn referring(
+pub fn referring(
     rows: &impl Read,
     (child, reference): (&TableSchema, &Reference),
     id: &str,
@@ -208,13 +211,20 @@ impl Plan<'_> {
         self.deleted.len() + self.updated.len()
     }
 
-    /// Estimates the size of the index entries of the records that the plan changes, and of their copies for triggers.
+    /// Estimates the size of the index entries of the records that the plan changes, of their copies for triggers
+    /// and histories, and of the rows that release their files.
     pub fn entries_bytes(&self, rows: &impl Read) -> Result<usize> {
         let (deleted, mut bytes) = (self.deleted.iter().map(|(table, record)| (table, record)), 0);
         for (table, record) in deleted.chain(self.updated.iter().map(|(table, record, _)| (table, record))) {
             bytes += index::entries_bytes(&Part::load(&rows.read_section(&table.name))?.indexes, record)?;
             if !table.triggers.is_empty() {
                 bytes += 2 * record.json.len();
+            }
+            if table.history.is_some() {
+                bytes += record.json.len() + HISTORY_ENTRY_BYTES;
+            }
+            if !table.files.is_empty() {
+                bytes += 4 * record.json.len();
             }
         }
         Ok(bytes)

@@ -7,7 +7,7 @@
 //! A database learns that a lookup opens files when it first does so. Until then another user can take the id, but the
 //! tombstone stays, and the lookup opens no files under it.
 
-use super::{marks, references};
+use super::{history_rows, marks, references};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::schema::{Schema, Setter, TableSchema, catalog};
@@ -120,7 +120,8 @@ pub fn has_orphans(tx: &Tx, schema: &Schema, table: &str, id: &str) -> Result<bo
     Ok(false)
 }
 
-/// Returns whether a lookup of the table's ids opens records that a deletion in the table does not affect.
+/// Returns whether a lookup of the table's ids opens records that a deletion in the table does not affect, or a
+/// history.
 fn opens_unrelated_records(tx: &Tx, schema: &Schema, table: &str) -> Result<bool> {
     let (lookups, reach) = (lookups_of(schema, table), references::reach(schema, table));
     let uses_lookup = |rule: &String| {
@@ -131,6 +132,12 @@ fn opens_unrelated_records(tx: &Tx, schema: &Schema, table: &str) -> Result<bool
         let is_related = reach.contains(&*other.name) || other.references.values().any(|to| to.table == table);
         let is_opened = [&other.rules.read, &other.rules.update, &other.rules.delete].into_iter().any(uses_lookup);
         if !is_related && is_opened && Part::load(&tx.read_section(&other.name))?.count > 0 {
+            return Ok(true);
+        }
+        // A history outlives its records.
+        if other.history.as_ref().is_some_and(|history| uses_lookup(&history.read))
+            && tx.read_section(&other.name).scan(&history_rows::ORDER).first()?.is_some()
+        {
             return Ok(true);
         }
     }

@@ -5,6 +5,7 @@ pub mod by_id;
 pub mod cursors;
 pub mod expand;
 pub mod expanded;
+pub mod history;
 pub mod near;
 pub mod shortcut;
 pub mod watchers;

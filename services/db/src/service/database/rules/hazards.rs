@@ -1,7 +1,7 @@
 //! The parts of a new schema that do not protect what they seem to.
 
 use crate::service::database::integrity::tombstones;
-use crate::service::database::schema::{Schema, TableSchema, names, shape};
+use crate::service::database::schema::{OnDelete, Schema, TableSchema, names, shape};
 use crate::service::table::part::Part;
 use sdk::{Read, Result};
 use serde_json::Value;
@@ -44,6 +44,23 @@ pub fn of_adoption(
         }
     }
     Ok(found)
+}
+
+/// Warns of the references through which a deletion changes records that `Undelete` cannot bring back.
+pub fn of_undeleting(schema: &Schema) -> Vec<String> {
+    let mut found = vec![];
+    for (table, history) in schema.tables.values().filter_map(|table| Some((table, table.history.as_ref()?))) {
+        for (child, field, to) in schema.referrers(&table.name) {
+            if to.on_delete != OnDelete::Restrict && child.history.as_ref().is_none_or(|own| own.keep < history.keep) {
+                found.push(format!(
+                    "tables.{0}.references.{field}: undoing a deletion in {1} cannot restore what it has changed in \
+                     {0}. Give {0} a history that is kept as long as that of {1}",
+                    child.name, table.name
+                ));
+            }
+        }
+    }
+    found
 }
 
 fn change_of(old: &Schema, schema: &Schema, table: &str, name: &str) -> Option<&'static str> {

@@ -6,6 +6,7 @@
 pub mod address_use;
 pub mod conditions;
 pub mod hazards;
+pub mod history_access;
 pub mod permissions;
 pub mod review;
 pub mod trial;

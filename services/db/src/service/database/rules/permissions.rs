@@ -12,6 +12,7 @@ use crate::service::query::relations::Relations;
 use crate::service::query::rule::{self, Keys, User};
 use crate::service::query::{ALWAYS, NEVER, Query};
 use crate::service::record::document::Object;
+use crate::service::record::stored::Record;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::syntax::Expr;
@@ -48,6 +49,24 @@ pub fn allows(
     })?;
     let rule = resolver.query(table, rule)?;
     Relations::within(rows, budget, |relations| relations.matches_object(&rule, record))
+}
+
+/// Returns whether an end user may read a stored record.
+pub fn may_read(
+    rows: &impl Read,
+    schema: &Schema,
+    user: &User,
+    (table, record): (&TableSchema, &Record),
+    budget: &mut Budget,
+) -> Result<bool> {
+    let document = record.document()?;
+    // A large cascade may have deleted the ban that guarded one of its records.
+    for cascade in marks::removing(rows, schema, &table.name)? {
+        if cascade.includes(rows, table, &record.id, &document.data)? {
+            return Ok(false);
+        }
+    }
+    allows(rows, schema, user, (&table.name, &table.rules.read), document.object(), budget)
 }
 
 /// The read rules as they apply to one caller. This type caches the values of lookups, so it must not be used across

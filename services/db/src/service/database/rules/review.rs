@@ -5,7 +5,7 @@ use super::{hazards, permissions};
 use crate::api::*;
 use crate::service::database::schema::resolver::{Author, Findings, Resolver};
 use crate::service::database::schema::shape::{NUMBER, TEXT};
-use crate::service::database::schema::{Schema, Setter, TableSchema, names, shape, vector_schema};
+use crate::service::database::schema::{Schema, Setter, TableSchema, names, shape, syntax, vector_schema};
 use crate::service::index::{definition, postings};
 use crate::service::query::Query;
 use crate::service::query::related::Related;
@@ -42,6 +42,7 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
         problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
         remarks.extend(one.remarks);
     }
+    remarks.extend(hazards::of_undeleting(schema));
     if !problems.is_empty() {
         problems.truncate(LISTED_MAX);
         return Err(BAD_SCHEMA.because(problems.join("; ")));
@@ -114,7 +115,9 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
             Setter::Rule(text) => Some((format!("fields.{name}"), text)),
             _ => None,
         });
-        for (name, text) in rules.into_iter().map(|(name, text)| (format!("rules.{name}"), text)).chain(of_fields) {
+        let of_history = table.history.iter().map(|history| ("history.read".to_string(), &history.read));
+        let rules = rules.into_iter().map(|(name, text)| (format!("rules.{name}"), text));
+        for (name, text) in rules.chain(of_fields).chain(of_history) {
             let (place, mut resolver) = (format!("tables.{}.{name}", table.name), new_resolver());
             let rule = resolver.at(&place, BAD_SCHEMA).query(&table.name, permissions::parse(schema, text, &user)?)?;
             let remarks = [lint_all(&place, &rule), resolver.findings.remarks.clone()].concat();
@@ -174,11 +177,24 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
     for key in table.indexes.iter().take(listed).flat_map(|(name, _)| keys::of(definition::split(name).0)) {
         resolver.own_field(&table.name, &key.field, "Index it in its own table");
     }
+    for (name, numbering) in &table.numbers {
+        resolver.at(&format!("{place}.numbers.{name}.per"), BAD_SCHEMA);
+        for field in &numbering.per {
+            resolver.own_field(&table.name, &syntax::top_level("", field).unwrap_or_default(), "");
+        }
+    }
+    resolver.at(&format!("{place}.indexes"), BAD_SCHEMA);
     let written = schema.source.tables[&table.name]["indexes"].as_array().into_iter().flatten();
     for text in written.filter_map(|index| index["where"].as_str()) {
         let resolved =
             permissions::parse(schema, text, &User::default()).and_then(|it| resolver.query(&table.name, it));
         problems.extend(resolved.err().map(|error| error.detail));
+    }
+    for (name, to) in &table.references {
+        resolver.at(&format!("{place}.references.{name}.same"), BAD_SCHEMA);
+        for (of, field) in to.same.iter().flat_map(|(own, theirs)| [(&table.name, own), (&to.table, theirs)]) {
+            resolver.own_field(of, &syntax::top_level("", field).unwrap_or_default(), "");
+        }
     }
     resolver.at(&format!("{place}.search"), BAD_SCHEMA);
     if !table.search.is_empty() {

@@ -2,9 +2,12 @@
 
 pub mod catalog;
 pub mod declared;
+pub mod file_fields;
 pub mod formats;
+pub mod history;
 pub mod names;
 pub mod nested_names;
+pub mod numbering;
 pub mod parser;
 pub mod partial_index;
 pub mod patterns;
@@ -26,6 +29,9 @@ use crate::service::query::lookup::Lookup;
 use crate::service::record::{field, keys};
 use crate::service::vector::Declaration;
 use declared::Declared;
+use file_fields::FileField;
+use history::History;
+use numbering::Numbering;
 use patterns::PatternBudget;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
@@ -54,6 +60,12 @@ pub struct Source {
     /// The tables that have or have had declared triggers, whose changes may still wait.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub triggered: BTreeSet<String>,
+    /// The tables that have or have had file fields. Their records keep their files without the declaration.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub with_files: BTreeSet<String>,
+    /// The tables that have or have had a history. Its entries stay without the declaration, until they expire.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub with_history: BTreeSet<String>,
 }
 
 pub struct Schema {
@@ -88,6 +100,10 @@ pub struct TableSchema {
     pub triggers: Triggers,
     pub create_limits: Vec<String>,
     pub search_limits: Vec<String>,
+    pub upload_limits: Vec<String>,
+    pub files: BTreeMap<String, FileField>,
+    pub numbers: BTreeMap<String, Numbering>,
+    pub history: Option<History>,
     pub vector: Option<Declaration>,
     pub declared: Declared,
 }
@@ -99,6 +115,8 @@ pub enum Setter {
     Creator,
     CreatedAt,
     UpdatedAt,
+    /// The field is listed in `numbers`.
+    Number,
     Rule(String),
 }
 
@@ -108,10 +126,16 @@ pub struct Reference {
     pub on_delete: OnDelete,
     /// The referring field in canonical form.
     pub path: String,
+    /// The fields in which both records must be equal, each with its name in the referring and in the other table.
+    pub same: Vec<(String, String)>,
+    /// Whether an end user can refer only to a record that they may read.
+    pub needs_read: bool,
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Default, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum OnDelete {
+    #[default]
     Restrict,
     Cascade,
     Unset,
@@ -139,6 +163,22 @@ impl Schema {
     /// Returns the names of all tables, including those that only an earlier schema listed.
     pub fn names(&self) -> BTreeSet<&str> {
         self.tables.keys().chain(&self.source.left_out).map(String::as_str).collect()
+    }
+
+    /// Records which tables have had triggers, file fields or a history, in this schema or in the `old` one.
+    pub fn remember_declarations(&mut self, old: Option<&Schema>) {
+        let names = self.names();
+        let remembered = |key: &str, earlier: fn(&Source) -> &BTreeSet<String>| {
+            let declaring = self.source.tables.iter().filter(|(_, table)| table.get(key).is_some());
+            let all = old.into_iter().flat_map(|old| earlier(&old.source)).chain(declaring.map(|(name, _)| name));
+            all.filter(|name| names.contains(name.as_str())).cloned().collect()
+        };
+        let triggered = remembered("triggers", |source| &source.triggered);
+        let with_files = remembered("files", |source| &source.with_files);
+        let with_history = remembered("history", |source| &source.with_history);
+        self.source.triggered = triggered;
+        self.source.with_files = with_files;
+        self.source.with_history = with_history;
     }
 
     /// Returns each table that refers to `table`, with the field and the reference.

@@ -21,7 +21,7 @@ pub fn shape_of(table: &TableSchema) -> Shape<'_> {
     Shape(table.json_schema.as_ref().unwrap_or(&Value::Null))
 }
 
-/// Looks up a canonical path. The entries of `fields`, `references` and `backfill` count as declarations.
+/// Looks up a canonical path. The entries of `fields`, `references`, `files` and `backfill` count as declarations.
 pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     let (mut names, mut rest) = (vec![], Some(path));
     while let Some((name, more)) = rest.map(field::split_first) {
@@ -42,7 +42,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         return Named { types: TEXT, is_declared: true, problem: None };
     }
     let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());
-    let others: Vec<&str> = others.map(String::as_str).collect();
+    let others: Vec<&str> = others.chain(table.files.keys()).map(String::as_str).collect();
     let mut named = in_json_schema(table, &names, &others);
     if names.len() == 1 && named.types == ANY && table.references.contains_key(&names[0]) {
         named.types = TEXT | NULL;
@@ -88,9 +88,9 @@ pub fn meant_property<'a>(table: &'a TableSchema, written: &'a Value, name: &str
     shape::nearest(name, listed, usize::from(name.len() >= 5)).or(mistyped)
 }
 
-/// Whether `db` sets the field to a user's id or a time.
+/// Whether `db` sets the field to a user's id, a time or a number.
 pub fn is_stamped(table: &TableSchema, name: &str) -> bool {
-    matches!(table.fields.get(name), Some(Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt))
+    matches!(table.fields.get(name), Some(Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt | Setter::Number))
 }
 
 /// Looks up a path in the table's JSON Schema. `others` are further top-level names that count as declared.

@@ -1,6 +1,9 @@
 //! Parses a schema as it was written into the form that calls use.
 
 use super::declared::Declared;
+use super::file_fields::FileField;
+use super::history::History;
+use super::numbering::Numbering;
 use super::rates::{self, WrittenLimits};
 use super::shape::Shape;
 use super::syntax::{NAME_BYTES_MAX, bad, top_level};
@@ -26,6 +29,7 @@ const TABLES_MAX: usize = 100;
 const LOOKUPS_MAX: usize = 32;
 /// The most indexes of a table, including those for references, lookups and search.
 const ALL_INDEXES_MAX: usize = 16;
+const SAME_MAX: usize = 4;
 const PATTERNS_MAX: usize = 64;
 const RULE_BYTES_MAX: usize = 4096;
 
@@ -36,7 +40,10 @@ struct Definition {
     rules: WrittenRules,
     fields: BTreeMap<String, String>,
     indexes: Vec<WrittenIndex>,
-    references: BTreeMap<String, String>,
+    references: BTreeMap<String, Value>,
+    files: BTreeMap<String, Value>,
+    numbers: BTreeMap<String, Value>,
+    history: Option<Value>,
     search: Vec<String>,
     language: String,
     topic: String,
@@ -60,6 +67,32 @@ struct WrittenRules {
     create: String,
     update: String,
     delete: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a text such as \"teams cascade\", or an object with the key `table`")]
+struct WrittenReference {
+    table: String,
+    #[serde(default)]
+    on_delete: OnDelete,
+    #[serde(default)]
+    same: Vec<String>,
+    needs_read: Option<bool>,
+}
+
+impl WrittenReference {
+    fn parse(place: &str, written: &Value) -> Result<WrittenReference> {
+        let Some(text) = written.as_str() else {
+            return WrittenReference::deserialize(written).map_err(|why| bad(place, why));
+        };
+        let (table, on_delete) = match text.split_whitespace().collect::<Vec<_>>()[..] {
+            [table] | [table, "restrict"] => (table, OnDelete::Restrict),
+            [table, "cascade"] => (table, OnDelete::Cascade),
+            [table, "unset"] => (table, OnDelete::Unset),
+            _ => return Err(bad(place, "must be a table followed by restrict, cascade or unset")),
+        };
+        Ok(WrittenReference { table: table.into(), on_delete, ..Default::default() })
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -132,7 +165,7 @@ impl Parser<'_> {
         let own = self.known_table(&place, &lookup.table)?;
         for (table, definition) in &self.source.tables {
             for (field, to) in definition["references"].as_object().into_iter().flatten() {
-                let to = to.as_str().and_then(|to| to.split_whitespace().next()).map(normalized);
+                let to = field_types::referenced_table(to).map(normalized);
                 for field in self.declared[table].names(field) {
                     lookup.links.extend((*table == own).then(|| field.to_string()));
                     lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
@@ -173,6 +206,9 @@ impl Parser<'_> {
             fields,
             indexes,
             references,
+            files,
+            numbers,
+            history,
             search,
             language,
             topic,
@@ -187,7 +223,8 @@ impl Parser<'_> {
         }
         let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
         table.create_limits = rates::parse(&format!("{place}.limits.create"), limits.create)?;
-        table.search_limits = rates::parse_search(&format!("{place}.limits.search"), limits.search)?;
+        table.search_limits = rates::parse_or(&format!("{place}.limits.search"), limits.search, rates::SEARCH_DEFAULT)?;
+        table.upload_limits = rates::parse_or(&format!("{place}.limits.upload"), limits.upload, rates::UPLOAD_DEFAULT)?;
         table.types = self.types.remove(name).unwrap_or_default();
         table.ids_are_users = match ids.as_deref() {
             None => false,
@@ -203,7 +240,7 @@ impl Parser<'_> {
                 "the ids of users are text, but the JSON Schema declares integers",
             ));
         }
-        let names = fields.keys().chain(references.keys());
+        let names = fields.keys().chain(references.keys()).chain(files.keys()).chain(numbers.keys());
         table.declared.admitted = names.map(|name| table.declared.current(name).into()).collect();
         if let Some(schema) = &mut table.json_schema {
             self.warn_of_unlisted(&place, &table.declared, schema);
@@ -219,11 +256,18 @@ impl Parser<'_> {
             let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
             table.fields.insert(field, setter);
         }
+        if let Some(written) = history {
+            let mut history = History::parse(&format!("{place}.history"), &written)?;
+            history.read = self.rule(&format!("{place}.history.read"), &history.read)?;
+            table.history = Some(history);
+        }
         table.problems.append(&mut self.problems);
-        for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
-            let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
+        for (field, written) in table.declared.by_current_name(&format!("{place}.references"), references)? {
+            let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &written)?;
             table.references.insert(field, reference);
         }
+        add_numbers(&format!("{place}.numbers"), &mut table, numbers)?;
+        add_files(&format!("{place}.files"), &mut table, files)?;
         let language = Language::parse(&language).map_err(|why| bad(&format!("{place}.language"), why))?;
         if language.is_some() && search.is_empty() {
             return Err(bad(&format!("{place}.language"), "it applies to the fields in `search`, but there are none"));
@@ -269,18 +313,53 @@ impl Parser<'_> {
         })
     }
 
-    fn reference(&self, place: &str, from: &TableSchema, field: &str, text: &str) -> Result<Reference> {
-        let (table, on_delete) = match text.split_whitespace().collect::<Vec<_>>()[..] {
-            [table] | [table, "restrict"] => (table, OnDelete::Restrict),
-            [table, "cascade"] => (table, OnDelete::Cascade),
-            [table, "unset"] => (table, OnDelete::Unset),
-            _ => return Err(bad(place, "must be a table followed by restrict, cascade or unset")),
-        };
+    fn reference(&self, place: &str, from: &TableSchema, field: &str, written: &Value) -> Result<Reference> {
+        let WrittenReference { table, on_delete, same: names, needs_read } = WrittenReference::parse(place, written)?;
         if on_delete == OnDelete::Unset && from.json_schema.as_ref().is_some_and(|schema| is_required(schema, field)) {
             return Err(bad(place, "a required field cannot be unset"));
         }
-        Ok(Reference { table: self.known_table(place, table)?, on_delete, path: top_level(place, field)? })
+        if names.len() > SAME_MAX {
+            return Err(bad(place, format!("`same` lists at most {SAME_MAX} fields")));
+        }
+        let (table, mut same) = (self.known_table(place, &table)?, vec![]);
+        for name in &names {
+            top_level(&format!("{place}.same"), name)?;
+            same.push((from.declared.current(name).into(), self.declared[&table].current(name).into()));
+        }
+        Ok(Reference { table, on_delete, path: top_level(place, field)?, same, needs_read: needs_read != Some(false) })
     }
+}
+
+fn add_numbers(place: &str, table: &mut TableSchema, numbers: BTreeMap<String, Value>) -> Result<()> {
+    for (field, written) in table.declared.by_current_name(place, numbers)? {
+        let place = format!("{place}.{field}");
+        top_level(&place, &field)?;
+        let numbering = Numbering::parse(&place, &written, &table.declared)?;
+        if table.fields.contains_key(&field) || table.references.contains_key(&field) {
+            return Err(bad(&place, "the database sets a number, so `fields` and `references` cannot list it"));
+        }
+        if table.declared.backfill.contains_key(&field) {
+            return Err(bad(&place, "a number cannot have a default or a backfill"));
+        }
+        if let Some((other, _)) = table.numbers.iter().find(|(_, other)| other.pattern() == numbering.pattern()) {
+            return Err(bad(&place, format!("{other} has the same format: give each number its own")));
+        }
+        table.fields.insert(field.clone(), Setter::Number);
+        table.numbers.insert(field, numbering);
+    }
+    Ok(())
+}
+
+fn add_files(place: &str, table: &mut TableSchema, files: BTreeMap<String, Value>) -> Result<()> {
+    for (field, written) in table.declared.by_current_name(place, files)? {
+        let place = format!("{place}.{field}");
+        top_level(&place, &field)?;
+        if table.references.contains_key(&field) || table.numbers.contains_key(&field) {
+            return Err(bad(&place, "a file field cannot also be a reference or a number"));
+        }
+        table.files.insert(field, FileField::parse(&place, &written)?);
+    }
+    Ok(())
 }
 
 /// Makes each top-level default a backfill, unless the definition has another.
@@ -295,7 +374,7 @@ fn imply_backfills(table: &mut TableSchema) {
     table.declared.backfill = filled;
 }
 
-/// Adds the indexes that the definition lists, and then those that lookups and references need.
+/// Adds the indexes that the definition lists, and then those that numbers, lookups and references need.
 fn add_indexes(
     table: &mut TableSchema,
     listed: &[WrittenIndex],
@@ -316,6 +395,15 @@ fn add_indexes(
             return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
         }
         table.indexes.push((name, index.unique));
+    }
+    // An import brings its own numbers, which must not repeat others.
+    for (field, numbering) in &table.numbers {
+        let paths = numbering.per.iter().chain([field]).map(|name| top_level("numbers", name));
+        let name = table.index_name(&definition::name(&paths.collect::<Result<Vec<_>>>()?, true)?);
+        match table.indexes.iter_mut().find(|(known, _)| *known == name) {
+            Some((_, is_unique)) => *is_unique = true,
+            None => table.indexes.push((name, true)),
+        }
     }
     // Queries never read a partial index, so they get an ordinary one.
     for_queries.into_iter().for_each(|name| table.need_index(name));
@@ -338,7 +426,7 @@ fn add_indexes(
             postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))), language)?;
     }
     if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
-        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");
+        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those that the database adds");
         return Err(BAD_SCHEMA.because(why));
     }
     Ok(())

@@ -8,19 +8,25 @@
 pub mod checks;
 pub mod constraints;
 pub mod imports;
+mod protection;
 pub mod selection;
+mod storing;
 pub mod submit;
 pub mod transact;
+pub mod undelete;
 
 use super::conversion::guard::{self, Written};
 use super::events::Events;
+use super::files;
+use super::history::Cause;
 use super::integrity::failed_indexes::NewValues;
 use super::integrity::fields::Data;
-use super::integrity::references::{Plan, Restriction};
-use super::integrity::{fields, marks, references, tombstones, typed_write, user_tables};
-use super::limits::{BYTES_MAX, ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, is_too_large, too_large};
+use super::integrity::history_rows::{Author, Via};
+use super::integrity::references::Restriction;
+use super::integrity::{fields, marks, numbers, references, tombstones, typed_write, user_tables};
+use super::limits::{ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, is_too_large};
 use super::rules::permissions;
-use super::schema::{Schema, Setter, TableSchema};
+use super::schema::{Schema, TableSchema};
 use super::vectors::vector_records;
 use crate::api::*;
 use crate::service::access::not_allowed;
@@ -30,10 +36,8 @@ use crate::service::query::rule::User;
 use crate::service::query::{self, Query};
 use crate::service::record::document::Object;
 use crate::service::record::stored::{self, Record};
-use crate::service::table::head::TableState;
-use crate::service::table::history::{self, Recorder};
+use crate::service::table::history::Recorder;
 use crate::service::table::part;
-use crate::service::vector;
 use crate::service::write::commit::not_found;
 use constraints::{Constraints, Fault};
 use sdk::prelude::*;
@@ -41,7 +45,6 @@ use selection::Selector;
 use serde_json::Value;
 use service_support_common::versions;
 use std::collections::BTreeMap;
-use wire::BadField;
 
 /// The state of a command that changes records.
 pub struct Transaction<'a> {
@@ -67,6 +70,21 @@ pub struct Transaction<'a> {
     unindexed: NewValues,
     /// Whether the id of the current write has just been generated, so that no record has it or has had it.
     pub has_random_id: bool,
+    /// The id of the large cascade of which this is a step.
+    step_of: Option<String>,
+    /// The `created` version of the deleted record that the current write brings back.
+    revives: Option<i64>,
+}
+
+/// A record that is about to be stored.
+struct Stored<'s> {
+    id: &'s str,
+    /// The record that it replaces, with its fields.
+    old: Option<(Record, &'s Data)>,
+    new: &'s Data,
+    /// The ids of the files that it gains.
+    added_files: &'s [String],
+    cause: Cause,
 }
 
 impl<'a> Transaction<'a> {
@@ -75,7 +93,7 @@ impl<'a> Transaction<'a> {
         let (budget, recorders) = (READ_BUDGET, BTreeMap::new());
         Transaction {
             schema,
-            constraints: Constraints::new(schema, user.is_some()),
+            constraints: Constraints::new(schema, user.clone()),
             unindexed: NewValues::default(),
             user,
             budget,
@@ -90,6 +108,8 @@ impl<'a> Transaction<'a> {
             is_of_migration: false,
             keeps_stamps: false,
             has_random_id: false,
+            step_of: None,
+            revives: None,
         }
     }
 
@@ -97,6 +117,22 @@ impl<'a> Transaction<'a> {
     pub fn on_behalf_of(mut self, user: String) -> Transaction<'a> {
         self.events.on_behalf_of = user;
         self
+    }
+
+    /// Makes this a step of the large cascade with this id.
+    pub fn step_of(mut self, cascade: String, erases: bool) -> Transaction<'a> {
+        self.step_of = Some(cascade);
+        self.events.erases = erases;
+        self
+    }
+
+    fn author(&self) -> Author {
+        let (user, on_behalf_of) = (&self.events.user, &self.events.on_behalf_of);
+        // The steps of a cascade have a user without an id if a server has requested it.
+        if !user.is_empty() || (self.user.is_some() && self.step_of.is_none()) {
+            return Author { user: user.clone(), via: Via::User };
+        }
+        Author { user: on_behalf_of.clone(), via: if self.is_of_migration { Via::Migration } else { Via::Server } }
     }
 
     pub fn finish(self, tx: &mut Tx) -> Result<()> {
@@ -227,20 +263,33 @@ impl<'a> Transaction<'a> {
             user_tables::admit(tx, table, id, self.user.as_ref())?;
         }
         let is_closed = self.user.is_some() && rule.is_empty();
+        let hide_if_closed = |error: Error| if is_closed { not_allowed() } else { error };
         let mut readable = |old| Ok(self.allows(tx, table, &table.rules.read, id, old)?.then_some(old));
         let write = typed_write::prepare(table, write, || old.as_ref().map_or(Ok(None), &mut readable));
-        let write = &*write.map_err(|error| if is_closed { not_allowed() } else { error })?;
+        let mut write = write.map_err(hide_if_closed)?;
+        files::values::match_operands(table, old.as_ref(), &mut write);
+        let write = &*write;
         let mut new = match fields::requested(table, old.as_ref(), write) {
             Err(_) if old.is_none() && self.user.is_some() => return Err(not_allowed()),
             requested => requested?,
         };
+        let added_files = self.admit_files(tx, table, old.as_ref(), &mut new).map_err(hide_if_closed)?;
         let requested = (self.user.is_some() && !table.fields.is_empty()).then(|| new.clone());
         self.stamp(tx, table, old.as_ref(), write, &mut new)?;
+        let chooses_numbers = self.user.is_none() && (self.keeps_stamps || self.is_of_migration);
+        let untouched = if chooses_numbers { Ok(()) } else { numbers::check_untouched(table, old.as_ref(), &new) };
+        if chooses_numbers {
+            numbers::count(tx, table, &new)?;
+        }
+        if old.is_none() {
+            numbers::assign(tx, table, &mut new).map_err(hide_if_closed)?;
+        }
         self.need(tx, table, rule, id, &new)?;
         self.check_version(held.as_ref(), write)?;
         if let Some(requested) = requested {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
+        untouched?;
         let vector = vector_records::take(table, old.as_ref(), &write.unset, &mut new)?;
         self.written_bytes += vector.bytes();
         let validated = fields::to_validate(table, old.as_ref(), &new, tx.now());
@@ -253,9 +302,11 @@ impl<'a> Transaction<'a> {
             tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref(), is_awaited)?;
         }
         self.unindexed.note(tx, table, id, old.as_ref(), &new)?;
-        let dangling = self.constraints.dangling(tx, table, old.as_ref(), &new)?;
+        let faults = self.constraints.of_references(tx, (table, id), (old.as_ref(), &new), &mut self.budget)?;
         let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
-        let version = self.store(tx, table, id, held, &new)?;
+        let stored =
+            Stored { id, old: held.zip(old.as_ref()), new: &new, added_files: &added_files, cause: Cause::default() };
+        let version = self.store(tx, table, stored)?;
         let (position, given) = (created.unwrap_or(version), &write.record.0);
         if table.vector.is_some() {
             let mut section = tx.section(&table.name);
@@ -268,196 +319,7 @@ impl<'a> Transaction<'a> {
             let written = Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration };
             guard::follow(tx, table, &written)?;
         }
-        dangling.into_iter().try_for_each(|fault| self.constraints.add(tx, &table.name, id, fault))?;
+        faults.into_iter().try_for_each(|fault| self.constraints.add(tx, &table.name, id, fault))?;
         Ok(version)
     }
-
-    /// Refuses a record that does not fit its schema, unless only the formats of its earlier values are wrong.
-    fn refuse_unfit(
-        &mut self,
-        tx: &mut Tx,
-        table: &'a TableSchema,
-        write: &Write,
-        old: Option<&Data>,
-        new: &Data,
-    ) -> Result<()> {
-        // A user who cannot read the record learns only about the fields that they have written, and not whether these
-        // had the same values before.
-        let is_readable = old.map_or(Ok(true), |old| self.allows(tx, table, &table.rules.read, &write.id, old))?;
-        let mut held = old.cloned();
-        held.iter_mut().for_each(|held| held.retain(|name, _| is_readable || !fields::is_named(write, name)));
-        let Some((problem, mut bad)) = table.problems_of_write(&write.id, held, new)? else { return Ok(()) };
-        if !is_readable {
-            bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
-        }
-        Err(INVALID_RECORD.because(problem).with_failed_at(|failed_at| failed_at.fields = bad))
-    }
-
-    /// Sets the fields that the server maintains. [`Transaction::check_fields`] refuses an end user's own values.
-    fn stamp(&self, tx: &Tx, table: &TableSchema, old: Option<&Data>, write: &Write, new: &mut Data) -> Result<()> {
-        let is_protected = !self.keeps_stamps && self.user.is_none();
-        if is_protected && let Some(name) = fields::supplied_stamp(table, old, write) {
-            let why = "the database sets this field. To import its values, use Batch or Transact with keep_stamps";
-            return Err(protected(name, why));
-        }
-        let given = if is_protected { &Data::new() } else { &write.record.0 };
-        fields::stamp(table, old, given, new, self.user.as_ref(), tx.now());
-        Ok(())
-    }
-
-    /// Refuses an end user's change to a protected field. In a new record, a change is a value other than the default.
-    /// In a record that the user cannot read, every field that the write names counts as changed, because the answer
-    /// would otherwise confirm a guess of its value.
-    fn check_fields(
-        &mut self,
-        tx: &Tx,
-        table: &TableSchema,
-        write: &Write,
-        old: Option<&Data>,
-        requested: &Data,
-        new: &Data,
-    ) -> Result<()> {
-        let before = old.map_or_else(|| fields::defaults(table), |old| fields::completed(table, old));
-        let id = &write.id;
-        let is_named = |name: &String| fields::is_named(write, name);
-        let is_hidden = match old {
-            Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, table, &table.rules.read, id, old)?,
-            _ => false,
-        };
-        // The stored vector is not in the record, so it cannot be compared either.
-        let is_changed = |name: &String| {
-            requested.get(name) != before.get(name) || ((is_hidden || table.is_vector(name)) && is_named(name))
-        };
-        for (name, setter) in table.fields.iter().filter(|(name, _)| is_changed(name)) {
-            let is_allowed = match (setter, old) {
-                (Setter::Fixed, None) => true,
-                (Setter::Creator, None) => self.user.as_ref().is_some_and(|user| {
-                    !user.id.is_empty() && requested.get(name).and_then(Value::as_str) == Some(&user.id)
-                }),
-                (Setter::Rule(rule), None) => self.allows(tx, table, rule, id, new)?,
-                (Setter::Rule(rule), Some(old)) => {
-                    self.allows(tx, table, rule, id, old)? && self.allows(tx, table, rule, id, new)?
-                }
-                _ => false,
-            };
-            if !is_allowed {
-                return Err(protected(name, "the caller may not set or change this field"));
-            }
-        }
-        Ok(())
-    }
-
-    /// Fails, without writing anything, if the records that a plan updates do not fit into the transaction.
-    pub fn check_room(&self, plan: &Plan) -> Result<()> {
-        // The extra 512 bytes leave room for an `updated_at` field, which the record may not have yet.
-        let bytes: usize = plan.updated.iter().map(|(_, record, _)| record.json.len() + 512).sum();
-        if self.written_bytes + bytes > BYTES_MAX { Err(too_large("bytes")) } else { Ok(()) }
-    }
-
-    /// Carries out a deletion, and returns the version at which its first record was deleted.
-    pub fn carry_out(&mut self, tx: &mut Tx, plan: Plan<'a>) -> Result<i64> {
-        let mut first = None;
-        for (table, record) in plan.deleted {
-            tombstones::leave(tx, self.schema, table, &record, self.user.as_ref())?;
-            let mut section = tx.section(&table.name);
-            let mut state = TableState::load(&section)?;
-            let version = self.log(&mut section, table, &mut state, "delete", &record.id, Some(&record))?;
-            state.own.remove(&mut section, &record)?;
-            guard::forget(&mut section, record.created)?;
-            vector::forget(&mut section, record.created)?;
-            state.head.count -= 1;
-            state.save(&mut section)?;
-            self.events.add(&section, table, "delete", version, Some(&record), None)?;
-            first.get_or_insert(version);
-        }
-        for (table, record, data) in plan.updated {
-            let (position, old, is_of_migration) =
-                (record.created, stored::object(&record.json)?, self.is_of_migration);
-            let version = self.store(tx, table, &record.id.clone(), Some(record), &data)?;
-            let (old, new, given) = (Some(&old), &fields::completed(table, &data), &Data::new());
-            vector_records::follow(&mut tx.section(&table.name), table, position, old, &data)?;
-            guard::follow(tx, table, &Written { position, version, old, new, given, is_of_migration })?;
-        }
-        Ok(first.unwrap_or(0))
-    }
-
-    fn store(
-        &mut self,
-        tx: &mut Tx,
-        table: &'a TableSchema,
-        id: &str,
-        old: Option<Record>,
-        data: &Data,
-    ) -> Result<i64> {
-        let json = stored::printed(data);
-        // An object whose only key is `$commons:integer` is printed as a number, which no later read could parse as a
-        // record.
-        if !json.starts_with('{') {
-            return Err(BAD_RECORD.because("record: would have only the reserved field $commons:integer"));
-        }
-        if json.len() > RECORD_BYTES_MAX {
-            return Err(BAD_RECORD.because(format!("record: would be larger than {RECORD_BYTES_MAX} bytes")));
-        }
-        self.written_bytes += json.len();
-        if self.written_bytes > BYTES_MAX {
-            return Err(too_large("bytes"));
-        }
-        if old.is_some() {
-            marks::note_update(tx, table, data)?;
-        }
-        let mut section = tx.section(&table.name);
-        let mut state = TableState::load(&section)?;
-        if old.is_none() {
-            if state.head.count >= state.head.max_rows {
-                return Err(FULL.because(format!("the table holds at most {} records", state.head.max_rows)));
-            }
-            state.head.count += 1;
-            if !table.create_limits.is_empty() {
-                *self.created.entry(&table.name).or_default() += 1;
-            }
-        }
-        let op = if old.is_some() { "update" } else { "create" };
-        let version = self.log(&mut section, table, &mut state, op, id, old.as_ref())?;
-        let new = Record { id: id.into(), created: old.as_ref().map_or(version, |old| old.created), version, json };
-        let duplicates = state.own.replace(&mut section, old.as_ref(), &new)?;
-        state.save(&mut section)?;
-        self.events.add(&section, table, op, version, old.as_ref(), Some(&new))?;
-        drop(section);
-        duplicates.into_iter().try_for_each(|it| self.constraints.add(tx, &table.name, id, Fault::Duplicate(it)))?;
-        Ok(version)
-    }
-
-    /// Adds a change to the table's log, and the record that it replaces to the history. Returns the change's version.
-    fn log(
-        &mut self,
-        section: &mut Tx,
-        table: &'a TableSchema,
-        state: &mut TableState,
-        op: &str,
-        id: &str,
-        old: Option<&Record>,
-    ) -> Result<i64> {
-        self.changed += 1;
-        if self.changed > RECORDS_MAX {
-            return Err(too_large("records"));
-        }
-        let version = state.log_change(section, op, id)?;
-        let Some(old) = old else { return Ok(version) };
-        if !self.recorders.contains_key(&*table.name) {
-            self.recorders.insert(&table.name, Recorder::if_wanted(section)?);
-        }
-        // Each recorder enforces `COMMAND_BYTES` for its own table. A transaction can change many tables, so the total
-        // is limited here too.
-        let bytes = self.recorded_bytes + old.json.len() as u64;
-        if let Some(Some(recorder)) = self.recorders.get_mut(&*table.name).filter(|_| bytes <= history::COMMAND_BYTES) {
-            self.recorded_bytes = bytes;
-            recorder.add(section, version, old)?;
-        }
-        Ok(version)
-    }
-}
-
-fn protected(name: &str, why: &str) -> Error {
-    let (error, rule) = (PROTECTED_FIELD.because(format!("{name}: {why}")), Some(format!("fields.{name}")));
-    error.with_failed_at(|failed_at| failed_at.rule = rule)
 }

@@ -4,8 +4,8 @@
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::access::not_allowed;
+use crate::service::database::integrity::fields;
 use crate::service::database::integrity::fields::Data;
-use crate::service::database::integrity::{fields, marks};
 use crate::service::database::rules::permissions::Visibility;
 use crate::service::database::rules::{conditions, permissions};
 use crate::service::database::schema::resolver::{Author, Resolver};
@@ -57,15 +57,7 @@ impl Selector<'_> {
 
     fn may_read(&self, tx: &Tx, record: &Record, budget: &mut Budget) -> Result<bool> {
         let Some(reader) = self.reader else { return Ok(true) };
-        let (table, document) = (self.table, record.document()?);
-        // A large cascade may have deleted the ban that guarded one of its records.
-        for cascade in marks::removing(tx, self.schema, &table.name)? {
-            if cascade.includes(tx, table, &record.id, &document.data)? {
-                return Ok(false);
-            }
-        }
-        let user = permissions::user_of(reader);
-        permissions::allows(tx, self.schema, &user, (&table.name, &table.rules.read), document.object(), budget)
+        permissions::may_read(tx, self.schema, &permissions::user_of(reader), (self.table, record), budget)
     }
 
     pub fn need_readable(&self, tx: &Tx, record: &Record, budget: &mut Budget) -> Result<()> {

@@ -32,7 +32,7 @@ pub async fn send(cx: &Cx, user: Option<&EndUser>, apply: Apply) -> Result<Trans
 }
 
 /// Waits until a large cascade has ended, and returns the version at which its root was deleted.
-async fn await_cascade(cx: &Cx, request: AwaitCascadeRequest) -> Result<i64> {
+pub async fn await_cascade(cx: &Cx, request: AwaitCascadeRequest) -> Result<i64> {
     // The cascade goes on whatever happens to this query.
     let interrupted =
         |error: Error| if error.is_refusal() { error } else { error.with_outcome(wire::Outcome::Unknown) };

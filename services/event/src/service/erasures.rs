@@ -1,0 +1,50 @@
+//! Hides the records that `db` has erased in the events that a topic still has.
+//!
+//! Like an [upgrade](super::upgrades), an erasure arrives in order with the table's events, and applies to those that the
+//! topic has by then. They keep their place, so that no consumer sees a gap.
+//!
+//! A declared trigger still gets the changes that wait for it. They end with the deletion, after which it has removed
+//! its own copies. Its dead letters would come after that deletion, so they are not replayed.
+
+use sdk::prelude::*;
+
+/// The time of the last event to which each erasure applies, by its table and the id of its record.
+pub static ERASED: Table<(String, String), Time> = Table::new("erased");
+
+/// The most erasures that one command looks at to delete them.
+const FORGOTTEN_MAX: usize = 1000;
+
+pub fn add(tx: &mut Tx, table: &str, ids: &[String], until: Time) -> Result<()> {
+    ids.iter().try_for_each(|id| tx.put_at(&ERASED, &(table.into(), id.clone()), &until))
+}
+
+/// Deletes the erasures that apply only to events from before the `oldest` that is left, if any.
+pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
+    let stored = tx.scan(&ERASED).take(FORGOTTEN_MAX)?;
+    if oldest.is_none() && !stored.is_empty() {
+        tx.delete_table(&ERASED);
+    }
+    stored.iter().filter(|(_, until)| Some(*until) < oldest).try_for_each(|(key, _)| tx.delete_at(&ERASED, key))
+}
+
+pub fn table_of(message: &JsonObject) -> Option<String> {
+    Some(format!("{}/{}", message.0.get("database")?.as_str()?, message.0.get("table")?.as_str()?))
+}
+
+/// Returns whether the record of a message that was published at the time `at` has been erased since.
+pub fn applies(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool> {
+    let Some((table, id)) = table_of(message).zip(message.0.get("id").and_then(|id| id.as_str())) else {
+        return Ok(false);
+    };
+    Ok(rows.get_at(&ERASED, &(table, id.into()))? >= Some(at))
+}
+
+/// Removes the records from a message if they have been erased.
+pub fn hide(rows: &impl Read, at: Time, mut message: JsonObject) -> Result<JsonObject> {
+    if ["record", "old"].iter().any(|key| message.0.contains_key(*key)) && applies(rows, at, &message)? {
+        message.0.retain(|key, _| key != "record" && key != "old");
+        message.0.insert("truncated".into(), true.into());
+        message.0.insert("erased".into(), true.into());
+    }
+    Ok(message)
+}
