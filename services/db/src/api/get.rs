@@ -25,6 +25,9 @@ api_types! {
         /// In a database, the references to follow, as in `Read`.
         #[schemars(transform = EXPAND.on())]
         pub expand: Vec<String>,
+        /// In a database, the file fields whose files get a `url`, as in `Read`.
+        #[schemars(transform = FIELDS.on())]
+        pub links: Vec<String>,
     }
 
     /// One record.

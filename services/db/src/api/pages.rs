@@ -42,5 +42,11 @@ api_types! {
         /// The id of the one record to follow. It must also match `query`.
         #[schemars(transform = ID.on())]
         pub id: String,
+        /// In a database, the file fields whose files get a `url`, as in `Read`. The page is sent again with new links
+        /// before these expire.
+        #[schemars(transform = FIELDS.on())]
+        pub links: Vec<String>,
+        /// Whether each item has the number of all matches. The page is then also sent when only that number changes.
+        pub total: bool,
     }
 }

@@ -12,11 +12,13 @@ api_types! {
     /// matches if any item does, and `any(lines, sku == 'jam' and n > 2)` if one item meets the whole condition.
     /// A name that is not a plain word goes in backticks or double quotes, as in
     /// `"first name"`. `instant(field)` compares RFC 3339 strings as points in time, `unaccent(field)` ignores case and
-    /// accents, and `length(field)` counts the items of a list.
+    /// accents, and `length(field)` counts the items of a list. `($city is null or city == $city)` is a filter that is
+    /// left out if its parameter is null or absent.
     ///
     /// In a database, a path follows references, as in `author.name == 'Ann'`. `any(comments.post, likes > 3)` tests
     /// the records that refer to this one, and `count(comments.post)` counts them. A field can be compared with
-    /// another, or with `$now`.
+    /// another, or with `$now`. `distance(place, $here)` is the number of metres between two objects with `lat` and
+    /// `lng`.
     pub struct ReadRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
@@ -37,7 +39,8 @@ api_types! {
         /// `lower(field)` ignores case. The default is the order of creation. Types sort as strings (by their
         /// first 512 bytes), numbers, booleans, arrays and objects. Ties are sorted by id. Records without a value come
         /// last in both directions, unless the field ends in `nulls first`.
-        /// `unaccent(field)` ignores case and accents.
+        /// `unaccent(field)` ignores case and accents, and `natural(field)` sorts runs of digits by their value. In a
+        /// database, `distance(place, $here)` puts the nearest records first.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,
@@ -59,6 +62,12 @@ api_types! {
         /// caller may not read are left out. A path such as `comments.task.author` expands the added records in turn.
         #[schemars(transform = EXPAND.on())]
         pub expand: Vec<String>,
+        /// In a database, the file fields whose files get a signed `url`, which is valid for 30 to 60 minutes. A field of
+        /// an expanded record follows its path in `expand`, as in `team.logo`.
+        #[schemars(transform = FIELDS.on())]
+        pub links: Vec<String>,
+        /// Whether to count all matches as well.
+        pub total: bool,
     }
 
     /// A page of records.
@@ -71,6 +80,9 @@ api_types! {
         pub cursor: String,
         /// What in the request may not do what was intended, and which expansions lack records.
         pub warnings: Vec<String>,
+        /// The number of records on all pages, if the request had `total`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub total: Option<i32>,
     }
 
     /// Count the records of a table, or those that match a query.

@@ -71,6 +71,12 @@ api_types! {
         /// greatest cosine with it. A text needs a table with `vector.from`, and is embedded at the account's cost.
         #[schemars(transform = NEAR.on())]
         pub near: wire::Json,
+        /// In a database, the references to follow, as in `Read`.
+        #[schemars(transform = EXPAND.on())]
+        pub expand: Vec<String>,
+        /// In a database, the file fields whose files get a `url`, as in `Read`.
+        #[schemars(transform = FIELDS.on())]
+        pub links: Vec<String>,
     }
 
     /// A page of the records that were found.
@@ -83,7 +89,8 @@ api_types! {
         pub total: i32,
         /// The cursor for the next page. It is empty on the last page.
         pub cursor: String,
-        /// What in the request may not do what was intended, and why records lack their vector.
+        /// What in the request may not do what was intended, which expansions lack records, and why records lack
+        /// their vector.
         pub warnings: Vec<String>,
         /// With `near`, the cosine of each record, from -1 to 1. With `text` as well, a score from its two ranks.
         pub scores: Vec<f64>,

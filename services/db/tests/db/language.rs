@@ -89,7 +89,8 @@ fn a_syntax_error_reports_its_position_even_if_the_table_does_not_exist() {
         ("a in [1 2]", "9: expected ','"),
         ("a startswith 1", "14: expected a string"),
         ("exists(a", "9: expected ')'"),
-        ("a == 1 and distance(lat, 52.5) < 5", "12: there is no function distance(). The functions are any, count, "),
+        ("a == 1 and near(lat, 52.5) < 5", "12: there is no function near(). The functions are any, count, distance, "),
+        ("distance(place, $here) < 5", "1: distance() cannot be used here"),
         ("lower(trim(a)) == 'b'", "7: there is no function trim()"),
         ("count(a) > 1", "1: count() cannot be used here"),
     ] {

@@ -34,6 +34,9 @@ api_types! {
         /// In a database, the digest of the [`Access`] that a watcher expects. It is empty for other readers.
         #[schemars(transform = KEY.on())]
         pub access: String,
+        /// This has the same meaning as in `Read`.
+        #[schemars(transform = FIELDS.on())]
+        pub links: Vec<String>,
     }
 
     /// An end user who reads or writes a database's table.

@@ -21,9 +21,7 @@ async fn export(cx: Cx, req: ExportRecordRequest, mut out: Sink<ExportedRecord>)
     let tables = call(&cx, ReadCascadesRequest { table: req.table.clone() }).await?.tables;
     let database = req.table.split('/').next().unwrap_or_default();
     let read_of = |table: &CascadingTable| {
-        ReadRequest::default()
-            .table(format!("{database}/{}", table.name)) /*LINKS*/
-            .limit(PAGE)
+        ReadRequest::default().table(format!("{database}/{}", table.name)).links(table.files.clone()).limit(PAGE)
     };
     let (mut waiting, mut seen) = (VecDeque::from([(&tables[0], read_of(&tables[0]).id(req.id))]), BTreeSet::new());
     while let Some((table, read)) = waiting.pop_front() {

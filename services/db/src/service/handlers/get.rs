@@ -9,9 +9,9 @@ use sdk::prelude::*;
 use service_support_query::sort_key::Direction;
 
 pub async fn get(cx: Cx, user: Option<EndUser>, req: Get) -> Result<OneRecord> {
-    let GetRequest { table, id, query, params, fields, expand } = req.body;
+    let GetRequest { table, id, query, params, fields, expand, links } = req.body;
     let expands = !expand.is_empty();
-    let read = ReadRequest { table, id, query, params, fields, expand, limit: 1, ..Default::default() };
+    let read = ReadRequest { table, id, query, params, fields, expand, links, limit: 1, ..Default::default() };
     let mut page = reads::page(&cx, user.as_ref(), read).await?.shown("", Direction::Ascending);
     if expands {
         page.warnings.extend(expand::warnings(&page.records));

@@ -7,8 +7,9 @@
 use super::reads;
 use crate::api::{inner::*, *};
 use crate::service::access;
+use crate::service::database::files::links;
 use crate::service::live::subscription::Subscription;
-use crate::service::query::order;
+use crate::service::query::{distance, order};
 use crate::service::record::outline;
 use crate::service::table::kind::{Kind, Target};
 use crate::service::unparsed::{self, WatchPage, bodies};
@@ -25,6 +26,9 @@ use std::time::Duration;
 /// After a read, a page pauses for as long as the read took, within these limits. A busy node thus sends fewer items.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// A page with links is read at least this often. A link is valid for a whole period after it has been read, so the
+/// client's links have two thirds of that left when they are replaced.
+const RENEW_LINKS: Duration = Duration::from_secs(links::PERIOD.as_secs() / 3);
 
 struct Page {
     cx: Cx,
@@ -37,10 +41,25 @@ struct Page {
 }
 
 pub async fn watch(cx: Cx, user: Option<EndUser>, req: WatchPage, out: Sink<unparsed::Page>) -> Result<()> {
-    let WatchPageRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } =
-        req.body;
+    let WatchPageRequest {
+        table,
+        id,
+        query,
+        offset,
+        limit,
+        order_by,
+        order,
+        cursor,
+        fields,
+        params,
+        expand,
+        links,
+        total,
+    } = req.body;
     let target = Target::resolve(table.clone())?;
-    let read = ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
+    let mut read =
+        ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand, links, total };
+    distance::bind_order(&mut read)?;
     let mut page = Page { cx, out, user, read, target, sent: None };
     // The first read comes before all else, so that a request is refused exactly as by `Read`.
     let first = Box::pin(reads::read_text(&page.cx, page.user.as_ref(), page.read.clone())).await?;
@@ -95,7 +114,8 @@ impl Page {
                 covered = wanted;
                 continue;
             }
-            let Ok(wake) = self.out.unless_closed(wake(&cx, &target, &table, &subscription)).await else {
+            let has_links = !self.read.links.is_empty();
+            let Ok(wake) = self.out.unless_closed(wake(&cx, &target, &table, &subscription, has_links)).await else {
                 return Ok(false);
             };
             if wake? == Wake::OtherTable {
@@ -150,14 +170,17 @@ fn possible_ids(page: &bodies::Page) -> Vec<String> {
 #[derive(PartialEq)]
 enum Wake {
     Changed,
+    LinksDue,
     /// A standalone table has got or lost the page's name.
     OtherTable,
 }
 
 /// Waits until the page must be read again. `table` is empty while no table has its name.
-async fn wake(cx: &Cx, target: &Target, table: &str, subscription: &Subscription) -> Result<Wake> {
+async fn wake(cx: &Cx, target: &Target, table: &str, subscription: &Subscription, has_links: bool) -> Result<Wake> {
     let (name, known) = (AwaitRequest { table: target.name.clone() }, Found { table: table.into() });
     let (mut changed, mut renamed) = (pin!(subscription.changed()), pin!(cx.follow(name, &known)));
+    // tidy: sleep because links expire without any change
+    let mut links_due = pin!(cx.sleep(RENEW_LINKS));
     poll_fn(|task| {
         if !table.is_empty()
             && let Poll::Ready(result) = changed.as_mut().poll(task)
@@ -168,6 +191,7 @@ async fn wake(cx: &Cx, target: &Target, table: &str, subscription: &Subscription
             Kind::Standalone => {
                 renamed.as_mut().poll(task).map(|found| found.map(|_| Wake::OtherTable).map_err(as_own))
             }
+            Kind::Database if has_links => links_due.as_mut().poll(task).map(|()| Ok(Wake::LinksDue)),
             Kind::Database => Poll::Pending,
         }
     })

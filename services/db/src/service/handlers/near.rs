@@ -32,7 +32,7 @@ impl LimitedService for Db {
 }
 
 pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<SearchPage> {
-    let SearchRequest { table, text, query, params, limit, cursor, fields, near } = req;
+    let SearchRequest { table, text, query, params, limit, cursor, fields, near, expand, links } = req;
     if !cursor.is_empty() {
         return Err(BAD_CURSOR.because("cursor: a search with near has one page: raise limit instead"));
     }
@@ -40,6 +40,7 @@ pub async fn search(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Resu
     let fields = field::outermost_paths(&fields)?;
     let table = access::table(user, table)?;
     let bindings = reads::bind(user, &table, &query, params)?.text(text);
+    let bindings = reads::with_additions(bindings, &table, expand, links)?;
     if table.kind != Kind::Database {
         return Err(NO_SEARCH.because("near: only the tables of a database have vectors"));
     }

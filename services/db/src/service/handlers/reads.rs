@@ -8,7 +8,7 @@ use crate::service::access;
 use crate::service::database::reads::expand;
 use crate::service::query::merge::{self, Merged};
 use crate::service::query::page::page_size;
-use crate::service::query::{asked, groups, order};
+use crate::service::query::{asked, distance, groups, order};
 use crate::service::record::{field, keys};
 use crate::service::table::kind::{Kind, Target};
 use crate::service::unparsed::{self, bodies};
@@ -23,18 +23,47 @@ pub fn bind(user: Option<&EndUser>, table: &Target, query: &str, params: JsonObj
     Ok(Bindings::default().params(params).reader(user.map(access::reader)))
 }
 
+/// Adds a request's `expand` and `links` to its bindings.
+pub fn with_additions(bindings: Bindings, table: &Target, expand: Vec<String>, links: Vec<String>) -> Result<Bindings> {
+    if table.kind == Kind::Standalone {
+        if !expand.is_empty() {
+            return Err(BAD_PATH.because("expand: only the tables of a database have references"));
+        }
+        if let Some(name) = links.first() {
+            let why = format!("links: {name} is not a file field, because only the tables of a database have those");
+            return Err(BAD_PATH.because(why));
+        }
+    }
+    Ok(bindings.expand(expand).links(links))
+}
+
 pub async fn read(cx: Cx, user: Option<EndUser>, req: unparsed::Read) -> Result<unparsed::Page> {
     Ok(read_text(&cx, user.as_ref(), req.body).await?.into())
 }
 
-pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadRequest) -> Result<bodies::Page> {
+pub async fn read_text(cx: &Cx, user: Option<&EndUser>, mut req: ReadRequest) -> Result<bodies::Page> {
+    // The cursor and the count need the bound request too.
+    distance::bind_order(&mut req)?;
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
+    let counted = req.total.then(|| req.clone());
     let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
     let mut reply = found.shown(&order_by, direction);
     if expands {
         reply.warnings.extend(expand::warnings(&reply.records));
     }
+    if let Some(req) = counted {
+        reply.total = Some(total(cx, user, req, &reply).await?);
+    }
     Ok(reply)
+}
+
+/// Counts the matches of a request, unless its page has them all.
+async fn total(cx: &Cx, user: Option<&EndUser>, req: ReadRequest, page: &bodies::Page) -> Result<i32> {
+    if req.offset == 0 && req.cursor.is_empty() && page.cursor.is_empty() {
+        return Ok(page.records.len() as i32);
+    }
+    let first = StepRequest { id: req.id, query: req.query, ..Default::default() };
+    Ok(Box::pin(totals(cx, user, req.table, req.params, first)).await?.totals.count)
 }
 
 pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
@@ -44,19 +73,20 @@ pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
     Ok(ExplainResponse { returned: found.hits.len() as i32, ..found.plan })
 }
 
-pub async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadRequest) -> Result<Merged> {
-    let ReadRequest { table, id, query, offset, limit, order_by: written, order, cursor, fields, params, expand } = req;
+pub async fn page(cx: &Cx, user: Option<&EndUser>, mut req: ReadRequest) -> Result<Merged> {
+    distance::bind_order(&mut req)?;
+    let ReadRequest { table, id, query, offset, limit, order_by: written, order, cursor, fields, params, .. } = req;
     let table = access::table(user, table)?;
-    if !expand.is_empty() && table.kind == Kind::Standalone {
-        return Err(BAD_PATH.because("expand: only the tables of a database have references"));
-    }
     let limit = page_size(offset, limit)?;
-    let bindings = bind(user, &table, &query, params)?.expand(expand);
+    let bindings = with_additions(bind(user, &table, &query, params)?, &table, req.expand, req.links)?;
     let direction = Direction::named(&order)?;
     let (order_by, order) = order::requested(&written, &order)?;
     let fields = field::outermost_paths(&fields)?;
     if table.kind == Kind::Standalone && keys::of(&order_by).iter().any(order::is_count) {
         return Err(BAD_ORDER.because(format!("invalid ordering: {order_by}: only a database has references to count")));
+    }
+    if table.kind == Kind::Standalone && keys::of(&order_by).iter().any(|key| order::is_computed(order::source(key))) {
+        return Err(BAD_ORDER.because("invalid ordering: only the tables of a database have distance()"));
     }
     let after = Bytes(SortKey::from_cursor(&cursor, &written, direction)?.0);
     let part = table.find(cx).await?;
@@ -92,7 +122,7 @@ pub async fn totals(
     let run = async {
         let part = table.find(cx).await?;
         let counts_all = first.total_of.is_empty() && first.fields.is_empty() && first.query.trim().is_empty();
-        if counts_all && user.is_none() {
+        if counts_all && first.id.is_empty() && user.is_none() {
             let mut found = Merged::default();
             found.totals.count = call(cx, LookRequest { part }).await?.table.count;
             return Ok(found);

@@ -5,6 +5,7 @@
 use super::{near, reads};
 use crate::api::{inner::*, *};
 use crate::service::access::{self, hide_table};
+use crate::service::database::reads::expand;
 use crate::service::database::routing;
 use crate::service::index::postings;
 use crate::service::query::merge;
@@ -43,21 +44,27 @@ pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<Con
 }
 
 pub async fn search(cx: Cx, user: Option<EndUser>, req: unparsed::Search) -> Result<SearchPage> {
+    let expands = !req.body.expand.is_empty();
     let found = match req.body.near.0.is_null() {
         true => by_words(&cx, user.as_ref(), req.body).await,
         false => near::search(&cx, user.as_ref(), req.body).await,
     };
-    found.map(SearchPage::from).map_err(|error| if user.is_some() { hide_table(error) } else { error })
+    let mut page = found.map_err(|error| if user.is_some() { hide_table(error) } else { error })?;
+    if expands {
+        page.warnings.extend(expand::warnings(&page.records));
+    }
+    Ok(page.into())
 }
 
 async fn by_words(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<bodies::SearchPage> {
-    let SearchRequest { table, text, query, params, limit, cursor, fields, .. } = req;
+    let SearchRequest { table, text, query, params, limit, cursor, fields, expand, links, .. } = req;
     if text.is_empty() {
         return Err(BAD_FIELD.refuse("text: must not be empty, unless the search has `near`"));
     }
     let (limit, fields) = (page_size(0, limit)?, field::outermost_paths(&fields)?);
     let table = access::table(user, table)?;
     let bindings = reads::bind(user, &table, &query, params)?.text(text);
+    let bindings = reads::with_additions(bindings, &table, expand, links)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &bindings.text, Direction::Descending)?.0);
     let part = table.find(cx).await?;
     let Inspected { rules, search, .. } = call(cx, InspectRequest { table: part.clone() }).await?;
@@ -74,6 +81,6 @@ async fn by_words(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result
     let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
     let found = merge::run(cx, first, &bindings, limit).await?;
     let total = found.totals.count;
-    let bodies::Page { records, versions, cursor, warnings } = found.shown(&bindings.text, Direction::Descending);
+    let bodies::Page { records, versions, cursor, warnings, .. } = found.shown(&bindings.text, Direction::Descending);
     Ok(bodies::SearchPage { records, versions, total, cursor, warnings, ..Default::default() })
 }

@@ -45,7 +45,7 @@ pub fn needs_records(filter: &Filter) -> bool {
 
 /// Returns the condition of a watcher of a standalone table.
 pub fn condition(id: &str, filter: &Filter) -> Result<Query> {
-    asked::parse(Kind::Standalone, id, &filter.query, &filter.bindings.params.0, None)
+    asked::of_read(Kind::Standalone, id, &filter.query, &filter.bindings.params.0, None)
 }
 
 /// Tests the changes against the filter, in order, until the work limit is reached. At least one change is tested.

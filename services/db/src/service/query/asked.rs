@@ -1,6 +1,6 @@
 //! The condition that a request asks for: its `id`, its `query` and its parameters, without any rule.
 
-use super::{Query, cache, parameters, terms};
+use super::{Query, cache, optional, parameters, terms};
 use crate::service::record::stored;
 use crate::service::table::kind::Kind;
 use sdk::Result;
@@ -24,8 +24,13 @@ pub fn parse(kind: Kind, id: &str, query: &str, params: &Params, user: Option<&s
     })
 }
 
-/// Refuses an invalid query, and [parameters] that would widen it.
+/// Like [`parse`], for a request that only reads. Such a request may have [optional] filters.
+pub fn of_read(kind: Kind, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
+    parse(kind, id, &optional::decided(query, params), params, user)
+}
+
+/// Refuses the invalid query of a read, and [parameters] that would widen it.
 pub fn check(kind: Kind, query: &str, params: &Params, user: Option<&str>) -> Result<()> {
-    parse(kind, "", query, params, user)?;
+    of_read(kind, "", query, params, user)?;
     parameters::check(query, params)
 }

@@ -71,6 +71,7 @@ impl<'a> Dependencies<'a> {
         match operand {
             Operand::Value(_) | Operand::Field(_) => Ok(()),
             Operand::Parent(link, inner) => self.matches(&link.table, &link.rule).and_then(|()| self.operand(inner)),
+            Operand::Distance(place, _) => self.operand(place),
             Operand::Count(link, condition) => self.matches(&link.table, &link.visible(condition.clone())),
         }
     }

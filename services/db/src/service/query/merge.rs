@@ -137,7 +137,7 @@ impl Merged {
     /// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
     pub fn shown(self, order_by: &str, direction: Direction) -> bodies::Page {
         let (records, versions) = (Vec::with_capacity(self.hits.len()), Vec::with_capacity(self.hits.len()));
-        let mut reply = bodies::Page { records, versions, cursor: String::new(), warnings: self.warnings };
+        let mut reply = bodies::Page { records, versions, warnings: self.warnings, ..Default::default() };
         if let (Some((last, _)), Some(_)) = (self.hits.last_key_value(), &self.beyond) {
             reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
         }

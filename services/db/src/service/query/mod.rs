@@ -11,6 +11,7 @@ pub mod asked;
 pub mod budget;
 pub mod cache;
 pub mod dependencies;
+pub mod distance;
 pub mod find;
 pub mod fingerprint;
 pub mod groups;
@@ -20,6 +21,7 @@ pub mod lookup;
 pub mod merge;
 mod narrow;
 pub mod nearest;
+pub mod optional;
 pub mod order;
 pub mod page;
 pub mod parameters;
@@ -193,7 +195,12 @@ fn is(field: &str, test: Test) -> Query {
 
 fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     let start = *input;
+    optional::refuse_test(start)?;
     let name = field::parse(input)?;
+    // This is what remains of an optional filter that is left out.
+    if name == "true" && input.trim_start().starts_with(')') {
+        return Ok(ALWAYS);
+    }
     if name.eq_ignore_ascii_case("exists") && sign(input, '(')? {
         let exists = is(&field::parse(input)?, Test::Exists);
         return if sign(input, ')')? { Ok(exists) } else { stop("expected ')'") };

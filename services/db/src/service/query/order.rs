@@ -3,9 +3,10 @@
 //! Ties are sorted by id, in the direction of the last key. Steps receive an order whose last key ascends, together
 //! with a direction for the whole order.
 //!
-//! Unlike the key of an index, that of an order can be `count(path)`, and can end in `nulls first` or `nulls last`.
-//! The canonical form of such an ending is `low(key)` or `high(key)`, after where its nulls belong.
+//! Unlike the key of an index, that of an order can be `count(path)` or a [distance], and can end in `nulls first` or
+//! `nulls last`. The canonical form of such an ending is `low(key)` or `high(key)`, after where its nulls belong.
 
+use super::distance;
 use crate::api::BAD_ORDER;
 use crate::api::inner::StepRequest;
 use crate::service::record::field;
@@ -26,8 +27,9 @@ pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     let mut canonical = order_by.to_string();
     if !order_by.is_empty() && !field::is_plain_name(order_by) {
         let invalid = |why: &str| BAD_ORDER.because(format!("invalid ordering: {order_by}{why}"));
+        let advice = || if order_by.contains("distance(") { format!(": {}", distance::FORM) } else { String::new() };
         let mut list: Vec<Key> =
-            keys::items(order_by).map(parse_key).collect::<Option<_>>().ok_or_else(|| invalid(""))?;
+            keys::items(order_by).map(parse_key).collect::<Option<_>>().ok_or_else(|| invalid(&advice()))?;
         if list.len() > KEYS_MAX {
             return Err(invalid(&format!(" has more than {KEYS_MAX} keys")));
         }
@@ -43,9 +45,10 @@ fn parse_key(written: &str) -> Option<Key> {
     let (first, last) = (nulls(" first"), nulls(" last"));
     let key = Some(Key::split(first.or(last).unwrap_or(written))).filter(|key| !key.has_items)?;
     let call = ["count", "unaccent"].into_iter().find_map(|name| Some((name, argument(&key.field, name)?)));
-    let mut field = match call {
-        Some((name, path)) => format!("{name}({})", field::canonical_path(path.trim()).ok()?),
-        None => field::canonical(&key.field).ok()?,
+    let mut field = match (call, distance::of_key(&key.field)) {
+        (Some((name, path)), _) => format!("{name}({})", field::canonical_path(path.trim()).ok()?),
+        (_, Some((path, point))) => distance::key(&field::canonical_path(path).ok()?, point),
+        _ => field::canonical(&key.field).ok()?,
     };
     if first.or(last).is_some() {
         field = format!("{}({field})", if last.is_some() == key.is_descending { "low" } else { "high" });
@@ -88,13 +91,18 @@ pub fn without_nulls_last(order: &[Key], direction: Direction) -> Option<Vec<Key
     if order.is_empty() { None } else { order.iter().map(plain).collect() }
 }
 
-/// Returns the field or `count(path)` from whose value a key is made.
+/// Returns the field, the count or the distance from whose value a key is made.
 pub fn source(key: &Key) -> &str {
     argument(&key.field, "low").or(argument(&key.field, "high")).unwrap_or(&key.field)
 }
 
 pub fn is_count(key: &Key) -> bool {
     argument(source(key), "count").is_some()
+}
+
+/// Whether a [`source`] is a count or a distance, which only a database computes.
+pub fn is_computed(source: &str) -> bool {
+    argument(source, "count").or(argument(source, "distance")).is_some()
 }
 
 /// Returns the position of a record in an order that has at least one key. `value` reads a key's [`source`].

@@ -1,6 +1,7 @@
 //! Refuses the parameters that make a query match more than its author expects. A null turns `code == $code` into a
 //! test for a missing code, and an unused parameter is often a condition that was left out.
 
+use super::optional;
 use super::written::Uses;
 use crate::api::BAD_QUERY;
 use sdk::Result;
@@ -12,7 +13,12 @@ pub fn check(query: &str, params: &Params) -> Result<()> {
     if params.is_empty() {
         return Ok(());
     }
-    let uses = Uses::of(query);
+    let mut uses = Uses::of(query);
+    // A condition that is left out uses its parameters, but needs no values.
+    let decided = optional::decided(query, params);
+    if decided != query {
+        uses.need_values = Uses::of(&decided).need_values;
+    }
     for (name, value) in params {
         let why = if !uses.parameters.contains(name.as_str()) {
             "is not used by the query".into()

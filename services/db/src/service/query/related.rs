@@ -4,6 +4,7 @@
 //! to it. A parent that is missing or hidden counts as a record without fields, as in SQL's `LEFT JOIN`. Children that
 //! are hidden are left out.
 
+use super::distance::Point;
 use super::{Comparison, NEVER, Query, Test};
 use crate::service::query;
 use serde_json::Value;
@@ -46,9 +47,11 @@ pub enum Operand {
     Parent(Link, Box<Operand>),
     /// The number of children that match the condition.
     Count(Link, Query),
+    /// The metres between a point and the one that the inner operand has as its value.
+    Distance(Box<Operand>, Point),
 }
 
-/// The fields of a request's order, groups and totals that come from related records, by their canonical text.
+/// The fields of a request's order, groups and totals that are computed or come from related records, by their canonical text.
 pub type Derived = BTreeMap<String, Operand>;
 
 impl Link {

@@ -3,6 +3,7 @@
 //! Testing a record can search another table, whose records are tested in turn, so the search is in this module too.
 
 use super::budget::Budget;
+use super::distance::Point;
 use super::plan::{Goal, Plan};
 use super::related::{Link, Operand, Related, Resolved};
 use super::rule::keys;
@@ -180,6 +181,9 @@ impl<'a> Relations<'a> {
                 (parent, _) if parent.id.is_null() && matches!(**inner, Operand::Field(_)) => Ok(None),
                 (parent, _) => self.value_up_to(inner, parent.object(), most),
             },
+            Operand::Distance(place, point) => {
+                Ok(self.value(place, object)?.as_ref().and_then(Point::of).map(|place| point.metres(place).into()))
+            }
             Operand::Count(_, condition) if has_unknown_lookup(condition) => Ok(None),
             Operand::Count(link, condition) => Ok(Some(self.children(link, condition, object, most)?.into())),
         }
@@ -245,7 +249,7 @@ fn size(value: &Value) -> usize {
 fn has_unknown_lookup(condition: &Query) -> bool {
     fn in_operand(operand: &Operand) -> bool {
         match operand {
-            Operand::Parent(_, inner) => in_operand(inner),
+            Operand::Parent(_, inner) | Operand::Distance(inner, _) => in_operand(inner),
             Operand::Count(_, condition) => has_unknown_lookup(condition),
             Operand::Value(_) | Operand::Field(_) => false,
         }
@@ -340,6 +344,6 @@ fn has_value(field: &Operand, value: &Value) -> Query {
             Expr::Is(Comparison { field: field.clone(), test, is_strict: true })
         }
         Operand::Parent(link, inner) => Related::Parent(link.clone(), has_value(inner, value)).into_query(),
-        Operand::Value(_) | Operand::Count(..) => query::NEVER,
+        Operand::Value(_) | Operand::Count(..) | Operand::Distance(..) => query::NEVER,
     }
 }

@@ -13,7 +13,7 @@ pub fn step(view: &View, BoundStepRequest { step, bindings }: BoundStepRequest) 
     if state.own.mark < step.mark {
         return Ok(Stepped { behind: true, ..Default::default() });
     }
-    let query = asked::parse(Kind::Standalone, &step.id, &step.query, &bindings.params.0, None)?;
+    let query = asked::of_read(Kind::Standalone, &step.id, &step.query, &bindings.params.0, None)?;
     let others = if step.way == 0 && state.is_spread() { others(view, &state, &query)? } else { vec![] };
     // In a search, `order_by` names the search index.
     let step = if bindings.text.is_empty() { order::with_nulls_last(step)? } else { step };

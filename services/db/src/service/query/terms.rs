@@ -1,13 +1,16 @@
-//! The comparisons that only the tables of a database have: of two fields, with the time, and with a count of the
-//! records that refer back. They mean nothing until the schema's resolver has turned them into
+//! The comparisons that only the tables of a database have: of two fields, with the time, with a distance, and with a
+//! count of the records that refer back. They mean nothing until the schema's resolver has turned them into
 //! [related](super::related) tests.
 
+use super::distance::{self, Point};
 use super::{ALWAYS, Comparison, Query, Test};
 use crate::service::query;
 use crate::service::record::field;
 use sdk::Result;
 use serde_json::Value;
-use service_support_query::syntax::{self, Expr, Mixing, Params, ParseComparison, Parsed, sign, stop, word};
+use service_support_query::syntax::{
+    self, Expr, Mixing, Operator, Params, ParseComparison, Parsed, Side, sign, stop, word,
+};
 use winnow::ascii::{digit1, multispace0};
 use winnow::combinator::{opt, preceded};
 use winnow::prelude::*;
@@ -23,9 +26,33 @@ pub enum Term {
     Field(String),
     /// `count(path, condition)`.
     Count(String, Query),
+    /// `distance(path, $point)`.
+    Distance(String, Point),
     /// `$now`, plus this many seconds.
     Now(i64),
     Value(Value),
+}
+
+impl Term {
+    /// Returns what a message calls the term.
+    pub fn name(&self) -> String {
+        match self {
+            Term::Field(field) => field.clone(),
+            Term::Distance(..) => "distance()".into(),
+            _ => "count()".into(),
+        }
+    }
+}
+
+/// If a comparison limits a distance, returns the comparisons of the latitude that follow from it.
+pub fn band(left: &Term, operator: Operator, right: &Term) -> Vec<Query> {
+    let (Term::Distance(path, point), Operator::Beside(Side::Below | Side::AtMost), Term::Value(limit)) =
+        (left, operator, right)
+    else {
+        return vec![];
+    };
+    let limits = limit.as_f64().into_iter().flat_map(|metres| point.band(metres));
+    limits.map(|(side, lat)| query::is(&format!("{path}.lat"), Test::Beside(side, lat.into()))).collect()
 }
 
 /// Parses the query of a request to a database's table. `user` is absent for an ordinary token.
@@ -62,7 +89,9 @@ pub fn parse(input: &mut &str, params: &Params, inner: ParseComparison<Compariso
             };
             right.map(|right| Test::Terms(Box::new([left, right]), operator))
         }
-        (Some(Term::Count(..) | Term::Now(_)), None) => return stop("expected an operator: ==, !=, <, <=, > or >="),
+        (Some(Term::Count(..) | Term::Distance(..) | Term::Now(_)), None) => {
+            return stop("expected an operator: ==, !=, <, <=, > or >=");
+        }
         _ => None,
     };
     if terms.is_none() {
@@ -82,7 +111,7 @@ fn bare_field(input: &mut &str) -> Option<Term> {
     Some(Term::Field(name))
 }
 
-/// Parses `count(…)` or `$now` if it comes next. A request's own parameter `now` takes precedence.
+/// Parses `count(…)`, `distance(…)` or `$now` if it comes next. A request's own parameter `now` takes precedence.
 fn computed(input: &mut &str, params: &Params, inner: ParseComparison<Comparison>) -> Parsed<Option<Term>> {
     let start = *input;
     if let Some(rest) = start.trim_start().strip_prefix("$now")
@@ -91,6 +120,9 @@ fn computed(input: &mut &str, params: &Params, inner: ParseComparison<Comparison
     {
         *input = rest;
         return offset(input).map(|seconds| Some(Term::Now(seconds)));
+    }
+    if let Some((path, point)) = distance::parse(input, params)? {
+        return Ok(Some(Term::Distance(path, point)));
     }
     if !(word(input, "count")? && sign(input, '(')?) {
         *input = start;

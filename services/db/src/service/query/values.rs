@@ -3,6 +3,7 @@
 
 use super::{Comparison, Query, Test};
 use crate::service::index::definition::any_string;
+use crate::service::record::field::{self, Function};
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
 use service_support_query::syntax::{Expr, Side, spelled};
@@ -36,10 +37,27 @@ pub fn of_field(query: &Query, field: &str) -> Option<Values> {
             }
             Test::Contains(_) | Test::Lookup(..) | Test::Terms(..) | Test::Related(_) => None,
         },
-        Expr::Not(_) if tested_for_null(query) == Some(field) => {
+        Expr::Is(comparison) if field::natural_path(field) == Some(&*comparison.field) => of_natural(comparison),
+        Expr::Not(_)
+            if tested_for_null(query).is_some_and(|it| it == field || field::natural_path(field) == Some(it)) =>
+        {
             Some(Values::Points([Some(&Value::Null), None].map(SortKey::of).into()))
         }
         Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => None,
+    }
+}
+
+/// The values that `natural(path)` can have, if the comparison tests the path itself. One index thus serves both the
+/// order of a numbered field and its exact value.
+fn of_natural(Comparison { test, is_strict, .. }: &Comparison) -> Option<Values> {
+    match test {
+        Test::In(values) => {
+            let spelled = values.iter().filter(|_| !is_strict).filter_map(|value| spelled(value.as_str()?));
+            let converted = values.iter().filter_map(|value| Function::Natural.apply(value));
+            Some(equal_to(&Vec::from_iter(converted.chain(spelled)), true))
+        }
+        Test::StartsWith(start) => Some(Values::Ranges(vec![Span::beginning(&field::natural_start(start))])),
+        _ => None,
     }
 }
 

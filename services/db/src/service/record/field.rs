@@ -35,10 +35,12 @@ pub enum Function {
     Length,
     /// The integer that a string spells. A number stays as it is.
     Integer,
+    /// A string whose runs of digits sort by their value. Different strings have different results.
+    Natural,
 }
 
 impl Function {
-    const ALL: [Self; 5] = [Self::Instant, Self::Lower, Self::Unaccent, Self::Length, Self::Integer];
+    const ALL: [Self; 6] = [Self::Instant, Self::Lower, Self::Unaccent, Self::Length, Self::Integer, Self::Natural];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -47,6 +49,7 @@ impl Function {
             Self::Unaccent => "unaccent",
             Self::Length => "length",
             Self::Integer => "integer",
+            Self::Natural => "natural",
         }
     }
 
@@ -68,6 +71,7 @@ impl Function {
             Self::Length => Some(value.as_array()?.len().into()),
             Self::Integer if wire::exact::as_f64(value).is_some() => Some(value.clone()),
             Self::Integer => value.as_str()?.parse::<i64>().ok().map(Value::from),
+            Self::Natural => Some(value.as_str().map_or_else(|| value.clone(), |text| natural(text).into())),
         }
     }
 }
@@ -120,7 +124,8 @@ pub fn refuse_call<'a>(start: &'a str, name: &str, input: &mut &'a str) -> Parse
         return Ok(());
     }
     *input = start.trim_start();
-    let mut known = Vec::from_iter(Function::ALL.map(Function::name).into_iter().chain(["any", "count", "exists"]));
+    let mut known =
+        Vec::from_iter(Function::ALL.map(Function::name).into_iter().chain(["any", "count", "distance", "exists"]));
     if known.iter().any(|known| known.eq_ignore_ascii_case(name)) {
         return stop(format!("{name}() cannot be used here"));
     }
@@ -213,6 +218,11 @@ pub fn lower_path(field: &str) -> Option<&str> {
     Function::Lower.argument(field)
 }
 
+/// Returns the path within a canonical `natural(path)`.
+pub fn natural_path(field: &str) -> Option<&str> {
+    Function::Natural.argument(field)
+}
+
 /// Returns the path of a canonical field, without its function.
 pub fn path_of(field: &str) -> &str {
     Function::ALL.into_iter().find_map(|function| function.argument(field)).unwrap_or(field)
@@ -242,6 +252,28 @@ fn with_strings(value: &Value, convert: fn(&str) -> String) -> Value {
         Value::Array(items) => items.iter().map(|item| with_strings(item, convert)).collect(),
         other => other.clone(),
     }
+}
+
+/// The text itself follows a null character, so that `7` and `007` stay different.
+fn natural(text: &str) -> String {
+    format!("{}\0{text}", with_digit_counts(text))
+}
+
+/// Returns the start of the `natural()` of every text that starts with `start`, whose last digits may go on.
+pub fn natural_start(start: &str) -> String {
+    with_digit_counts(start.trim_end_matches(|c: char| c.is_ascii_digit()))
+}
+
+/// Replaces the leading zeros of each run of digits by the number of its other digits, as two digits.
+fn with_digit_counts(mut text: &str) -> String {
+    let mut result = String::with_capacity(text.len() + 8);
+    while let Some(start) = text.find(|c: char| c.is_ascii_digit()) {
+        let run = text[start..].trim_start_matches('0');
+        let (digits, rest) = run.split_at(run.find(|c: char| !c.is_ascii_digit()).unwrap_or(run.len()));
+        result += &format!("{}{:02}{digits}", &text[..start], digits.len().min(99));
+        text = rest;
+    }
+    result + text
 }
 
 /// Whether a canonical field has several names. Only such a field can pass through an array.

@@ -28,6 +28,7 @@ api_types! {
         pub versions: Vec<i64>,
         pub cursor: String,
         pub warnings: Vec<String>,
+        pub total: Option<i32>,
     }
 
     pub struct OneRecord {

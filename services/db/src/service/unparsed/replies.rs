@@ -14,17 +14,23 @@ enum PageUpTo<'a> {
     Versions(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>),
     Cursor(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>, &'a str),
     Warnings(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>, &'a str, Vec<String>),
+    Total(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>, &'a str, Vec<String>, Option<i32>),
 }
 
 pub fn page(reply: &[u8]) -> Option<String> {
-    let (records, versions, cursor, warnings) = match decode_borrowed(reply).ok()? {
-        PageUpTo::Nothing => (vec![], vec![], "", vec![]),
-        PageUpTo::Records(records) => (records, vec![], "", vec![]),
-        PageUpTo::Versions(records, versions) => (records, versions, "", vec![]),
-        PageUpTo::Cursor(records, versions, cursor) => (records, versions, cursor, vec![]),
-        PageUpTo::Warnings(records, versions, cursor, warnings) => (records, versions, cursor, warnings),
+    let (records, versions, cursor, warnings, total) = match decode_borrowed(reply).ok()? {
+        PageUpTo::Nothing => (vec![], vec![], "", vec![], None),
+        PageUpTo::Records(records) => (records, vec![], "", vec![], None),
+        PageUpTo::Versions(records, versions) => (records, versions, "", vec![], None),
+        PageUpTo::Cursor(records, versions, cursor) => (records, versions, cursor, vec![], None),
+        PageUpTo::Warnings(records, versions, cursor, warnings) => (records, versions, cursor, warnings, None),
+        PageUpTo::Total(records, versions, cursor, warnings, total) => (records, versions, cursor, warnings, total),
     };
-    Printer::page(records, &versions)?.field("cursor", &cursor)?.field("warnings", &warnings)?.end()
+    let printer = Printer::page(records, &versions)?.field("cursor", &cursor)?.field("warnings", &warnings)?;
+    match total {
+        Some(total) => printer.field("total", &total)?.end(),
+        None => printer.end(),
+    }
 }
 
 pub fn one_record(reply: &[u8]) -> Option<String> {

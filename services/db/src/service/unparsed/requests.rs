@@ -30,7 +30,7 @@ macro_rules! read_struct {
 pub fn read(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(text, ReadRequest {
         table: not_empty, id: not_empty, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain,
-        order: plain, cursor: plain, fields: plain, params: object, expand: plain,
+        order: plain, cursor: plain, fields: plain, params: object, expand: plain, links: plain, total: plain,
     });
     encode(&request).ok()
 }

@@ -3,6 +3,7 @@
 //! A parsed record can take 80 times the memory of its text. Records are therefore joined as text, and only their
 //! references and the fields that a rule tests are parsed.
 
+use super::linked::Linked;
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::rules::permissions::Visibility;
@@ -31,11 +32,12 @@ const TRUNCATED: &str = "_truncated";
 
 /// One reference to follow, and what to follow from the records that it leads to.
 pub struct Expansion {
-    name: String,
+    pub name: String,
     pub link: Link,
     pub is_backwards: bool,
     /// The declarations of the table that the link leads to.
     declared: Declared,
+    pub linked: Linked,
     pub nested: Vec<Expansion>,
 }
 
@@ -71,7 +73,8 @@ pub fn resolve(view: &View, table: &str, bindings: &Bindings, seen: &mut Visibil
                 let rule = seen.rule(view, to)?.unwrap_or_else(|| Arc::new(NEVER));
                 let link = Link { table: to.into(), path: reference.path.clone(), rule };
                 let declared = schema.declared(to).clone();
-                level.push(Expansion { name, link, declared, is_backwards: back.is_some(), nested: vec![] });
+                let linked = Linked::none(to);
+                level.push(Expansion { name, link, declared, linked, is_backwards: back.is_some(), nested: vec![] });
             }
             level = &mut level[at].nested;
             (rest, from, depth) = (others, to, depth + 1);
@@ -86,10 +89,14 @@ pub fn apply(section: &View, expansions: &[Expansion], hits: &mut [Hit]) -> Resu
     for hit in hits {
         // Read the whole record, because `hit` has only the requested fields, which may not include the references.
         let Some(record) = part::record(section, &hit.id)? else { continue };
-        let related = related(&relations, expansions, &record).map_err(explained)?;
-        hit.json = with_related(&hit.json, &related)?;
+        hit.json = added(&relations, expansions, &record, &hit.json)?;
     }
     Ok(())
+}
+
+/// Returns `json`, which shows some fields of `record`, with its `_expand`.
+pub fn added(relations: &Relations, expansions: &[Expansion], record: &Record, json: &str) -> Result<String> {
+    with_related(json, &related(relations, expansions, record).map_err(explained)?)
 }
 
 fn explained(error: Error) -> Error {
@@ -147,15 +154,17 @@ fn visible_parent(relations: &Relations, link: &Link, record: &Record) -> Result
     Ok(relations.matches(&link.rule, &tested)?.then_some(parent))
 }
 
-fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, mut record: Record) -> Result<String> {
+fn shown(relations: &Relations, expansion: &Expansion, mut record: Record) -> Result<String> {
+    let Expansion { declared, linked, nested, .. } = expansion;
     let related = (!nested.is_empty()).then(|| related(relations, nested, &record)).transpose()?;
-    let json = if declared.renamed.is_empty() {
+    let json = if declared.renamed.is_empty() && linked.is_empty() {
         record.take_shown(&[])?
     } else {
-        let document = record.document()?;
-        let copies = declared.renamed.values().filter_map(|name| document.data.get(name));
-        relations.spend(0, copies.map(|value| value.to_string().len()).sum())?;
-        declared.shown(document, &[]).to_string()
+        let mut document = record.document()?;
+        linked.add(&relations.rows, &record.id, &mut document.data)?;
+        let json = declared.shown(document, &[]).to_string();
+        relations.spend(0, json.len().saturating_sub(record.json.len()))?;
+        json
     };
     match related {
         Some(related) => with_related(&json, &related),

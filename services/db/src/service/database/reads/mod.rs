@@ -6,6 +6,7 @@ pub mod cursors;
 pub mod expand;
 pub mod expanded;
 pub mod history;
+pub mod linked;
 pub mod near;
 pub mod shortcut;
 pub mod watchers;
@@ -165,7 +166,8 @@ pub fn step(view: &View, BoundStepRequest { step: req, bindings }: BoundStepRequ
     let req = schema.request(&table, req);
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
-    let expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
+    let mut expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
+    let linked = linked::resolve(&schema, &table, &bindings.links, &mut expansions)?;
     if query == NEVER {
         return Ok(Stepped { warnings, ..Default::default() });
     }
@@ -189,6 +191,9 @@ pub fn step(view: &View, BoundStepRequest { step: req, bindings }: BoundStepRequ
         && let Some(field) = schema.tables.get(&table).and_then(|table| vector_records::asked(table, &req.fields))
     {
         vector_records::add_to_hits(&section, field, &mut stepped.hits)?;
+    }
+    if !linked.is_empty() && !req.keys_only {
+        linked.add_to_hits(view, &mut stepped.hits)?;
     }
     if req.want > 0 && !declared.renamed.is_empty() {
         declared.show_hits(&mut stepped.hits, &fields)?;

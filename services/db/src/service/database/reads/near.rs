@@ -1,5 +1,6 @@
 //! The query behind `Search` with `near`. It applies the read rule and makes the whole page in one snapshot.
 
+use super::{expand, linked};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::reads;
@@ -8,6 +9,7 @@ use crate::service::database::rules::conditions::Asked;
 use crate::service::database::rules::permissions::Visibility;
 use crate::service::database::vectors::vector_records;
 use crate::service::query::merge::PAGE_BYTES;
+use crate::service::query::relations::Relations;
 use crate::service::query::{NEVER, Query, hybrid, nearest};
 use crate::service::record::{stored, upgrades};
 use crate::service::vector::models::{self, REBUILD, Rebuild};
@@ -19,8 +21,10 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
     let (schema, name) = reads::open(view, &step.part, reader)?;
     let written_fields = step.fields.clone();
     let step = schema.request(&name, step);
-    let Asked { query, warnings, .. } =
-        conditions::of_read(view, &name, &step, &bindings, &mut Visibility::new(&schema, reader))?;
+    let mut seen = Visibility::new(&schema, reader);
+    let Asked { query, warnings, .. } = conditions::of_read(view, &name, &step, &bindings, &mut seen)?;
+    let mut expansions = expand::resolve(view, &name, &bindings, &mut seen)?;
+    let linked = linked::resolve(&schema, &name, &bindings.links, &mut expansions)?;
     let section = view.read_section(&name);
     let Some((table, state)) = schema.tables.get(&name).zip(section.get(&STATE)?.filter(|state| state.is_declared))
     else {
@@ -67,6 +71,7 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
 
     let found = rank(&section, &state, &query, &vector, (&table.search, text), step.want as usize)?;
     let upgrades = upgrades::of(&section)?;
+    let relations = Relations::new(view, expand::BUDGET);
     let mut bytes = 0;
     for (score, position) in found.page {
         let record = stored::row_at(&section, position)?.upgraded(&upgrades)?;
@@ -74,7 +79,12 @@ pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: F
         if let Some(field) = vector_records::asked(table, &step.fields) {
             vector_records::add(&section, field, position, &mut document.data)?;
         }
-        let json = wire::exact::print(table.declared.shown(document, &written_fields).to_string());
+        linked.add(view, &record.id, &mut document.data)?;
+        let mut json = table.declared.shown(document, &written_fields).to_string();
+        if !bindings.expand.is_empty() {
+            json = expand::added(&relations, &expansions, &record, &json)?;
+        }
+        let json = wire::exact::print(json);
         bytes += json.len();
         if bytes > PAGE_BYTES {
             return Err(

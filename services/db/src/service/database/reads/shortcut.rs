@@ -18,7 +18,7 @@ use wire::endpoint::{decode, encode};
 
 pub fn rewrite(user: Option<&EndUser>, req: unparsed::Read) -> Option<BeginReadRequest> {
     let mut read = req.body;
-    if read.offset != 0 || !read.expand.is_empty() {
+    if read.offset != 0 || read.total || !read.expand.is_empty() || read.order_by.contains('$') {
         return None;
     }
     read.table = table_id(&read.table)?;
@@ -94,7 +94,7 @@ fn first_step(BeginReadRequest { read, reader }: &BeginReadRequest, limit: i32) 
     let fields = field::outermost_paths(&read.fields)?;
     let direction = Direction::named(&read.order)?;
     let after = Bytes(SortKey::from_cursor(&read.cursor, &read.order_by, direction)?.0);
-    let bindings = Bindings::default().params(read.params.clone()).reader(reader.clone());
+    let bindings = Bindings::default().params(read.params.clone()).reader(reader.clone()).links(read.links.clone());
     let (part, id, query) = (read.table.clone(), read.id.clone(), read.query.clone());
     let step = StepRequest { part, id, query, order_by, order, fields, after, want: limit + 1, ..Default::default() };
     Ok(BoundStepRequest { step, bindings })

@@ -62,7 +62,7 @@ fn resolve(
     bindings: &Bindings,
 ) -> Result<(Query, Derived)> {
     let user = bindings.reader.as_ref().map(|reader| &*reader.user);
-    let asked = asked::parse(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
+    let asked = asked::of_read(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
     let query = resolver.query(table, if user.is_some() { query::simplify(asked) } else { asked })?;
     let mut derived = Derived::new();
     let mut add = |field: &str, operand: Operand| {

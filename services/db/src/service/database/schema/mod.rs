@@ -266,7 +266,8 @@ impl TableSchema {
         Some(found)
     }
 
-    /// Returns the name of the index that serves these canonical keys. It has current names, and times as instants.
+    /// Returns the name of the index that serves these canonical keys. It has current names, times as instants, and
+    /// numbered fields in their natural order.
     pub fn index_name(&self, written: &str) -> String {
         let name = self.declared.keys(written);
         if name == "id" || definition::is_partial(&name) {
@@ -274,7 +275,9 @@ impl TableSchema {
         }
         let mut all = keys::of(&name);
         for key in all.iter_mut().filter(|key| field::path_of(&key.field) == key.field) {
-            match self.type_at(&key.field).map(FieldType::kind) {
+            let declared = self.type_at(&key.field);
+            match declared.map(FieldType::kind) {
+                _ if declared.is_some_and(|it| it.is_numbered) => key.field = field::Function::Natural.of(&key.field),
                 Some(Kind::Time | Kind::Date) => key.field = format!("instant({})", key.field),
                 // A reference is indexed as text, because that is how its records are looked up.
                 Some(Kind::IntegerId) if key.field == "id" => key.field = "integer(id)".into(),

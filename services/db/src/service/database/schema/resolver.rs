@@ -10,9 +10,10 @@ use super::typed_query::Typed;
 use super::{Reference, Schema};
 use crate::api::inner::normalized;
 use crate::api::{BAD_QUERY, NOT_FOUND};
+use crate::service::query::distance::{self, Point};
 use crate::service::query::related::{Link, Operand, Related, Resolved};
 use crate::service::query::rule::User;
-use crate::service::query::terms::Term;
+use crate::service::query::terms::{self, Term};
 use crate::service::query::{self, ALWAYS, Comparison, NEVER, Query, Test, order};
 use crate::service::record::field;
 use sdk::{Error, Reason, Result, Time};
@@ -126,11 +127,14 @@ impl<'a> Resolver<'a> {
         self.condition(&Scope { table: table.into(), ..Default::default() }, query)
     }
 
-    /// Resolves a canonical field, or `count(path)`. It is a mistake if the value can have none of the types `wanted`.
+    /// Resolves a canonical field, count or distance. It is a mistake if it can have none of the types `wanted`.
     pub fn value(&mut self, table: &str, field: &str, wanted: Types) -> Result<Operand> {
         let scope = Scope { table: table.into(), ..Default::default() };
         if let Some(path) = order::argument(field, "count") {
             return self.count(&scope, path, ALWAYS);
+        }
+        if let Some((path, point)) = distance::of_key(field) {
+            return self.distance(&scope, path, point);
         }
         let (operand, named) = self.field(&scope, field)?;
         self.expect(field, named.types, wanted);
@@ -313,6 +317,14 @@ impl<'a> Resolver<'a> {
         Err(self.error(&format!("count() takes a TABLE.FIELD that refers to the record, and {path} is none{advice}")))
     }
 
+    fn distance(&mut self, scope: &Scope, path: &str, point: Point) -> Result<Operand> {
+        for field in ["lat", "lng"].map(|name| format!("{path}.{name}")) {
+            let types = self.field(scope, &field)?.1.types;
+            self.expect(&field, types, NUMBER);
+        }
+        Ok(Operand::Distance(Box::new(self.field(scope, path)?.0), point))
+    }
+
     fn field(&mut self, scope: &Scope, field: &str) -> Result<(Operand, Named)> {
         let field = &self.current(scope, field)?;
         let Some((reference, rest)) = self.forward(scope, field::path_of(field)) else {
@@ -347,7 +359,10 @@ impl<'a> Resolver<'a> {
             }
             (terms, _) => terms,
         };
-        let name = if let Term::Field(field) = &left { field.clone() } else { "count()".into() };
+        // A band is false where the distance is unknown, so it must stay out of a negation.
+        let mut band = terms::band(&left, operator, &right);
+        band.retain(|_| !scope.is_negated && !scope.counts_absence);
+        let name = left.name();
         let ((left, held), (right, other)) = (self.term(scope, left)?, self.term(scope, right)?);
         // Forgotten quotes must not turn a value into a field, which a writer could then set to pass the rule.
         if let (Operand::Field(field), false) = (&right, other.is_declared) {
@@ -360,13 +375,15 @@ impl<'a> Resolver<'a> {
         if other.types != 0 {
             self.expect(&name, held.types, other.types & !NULL);
         }
-        Ok(Related::Compared(left, operator, right).into_query())
+        let compared = Related::Compared(left, operator, right).into_query();
+        Ok(if band.is_empty() { compared } else { Expr::All(vec![self.condition(scope, Expr::All(band))?, compared]) })
     }
 
     fn term(&mut self, scope: &Scope, term: Term) -> Result<(Operand, Named)> {
         let (types, operand) = match term {
             Term::Field(field) => return self.field(scope, &field),
             Term::Count(path, condition) => (NUMBER, self.count(scope, &path, condition)?),
+            Term::Distance(path, point) => (NUMBER, self.distance(scope, &path, point)?),
             Term::Now(seconds) => (TEXT, Operand::Value(self.time(seconds))),
             Term::Value(value) => (shape::type_of(&value), Operand::Value(value)),
         };

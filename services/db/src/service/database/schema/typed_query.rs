@@ -1,6 +1,7 @@
 //! Lets the declared type of a field decide what a comparison means.
 //!
-//! Times become `instant()` and ranges of integer ids `integer()`, so the planner and watchers need no types.
+//! Times become `instant()`, ranges of integer ids `integer()`, and ranges of numbered fields `natural()`, so the
+//! planner and watchers need no types.
 
 use super::{Schema, shape, typed_values};
 use crate::api::inner::normalized;
@@ -51,6 +52,11 @@ impl<'a> Typed<'a> {
         self.declared(field).map_or(Kind::Any, FieldType::kind)
     }
 
+    /// Whether a canonical field is one of a table's `numbers`, without a function.
+    pub fn is_numbered(self, field: &str) -> bool {
+        field::function(field).is_none() && self.declared(field).is_some_and(|it| it.is_numbered)
+    }
+
     /// Returns the field whose values are equal exactly if those of `field` mean the same.
     pub fn equated(self, field: &str) -> String {
         if is_instant(self.kind(field)) { Function::Instant.of(field) } else { field.into() }
@@ -80,6 +86,10 @@ impl<'a> Typed<'a> {
             (Kind::IntegerId, Test::Beside(_, value)) => {
                 convert_value(field, Kind::Integer, value)?;
                 *field = Function::Integer.of(field);
+            }
+            (_, Test::Beside(_, value)) if *value != NOBODY && self.is_numbered(field) => {
+                *value = Function::Natural.apply(value).unwrap_or_default();
+                *field = Function::Natural.of(field);
             }
             (Kind::Boolean, Test::Beside(..)) => return Ok(()),
             (_, Test::Beside(_, value)) => convert_value(field, kind, value)?,
@@ -114,6 +124,7 @@ impl<'a> Typed<'a> {
             Term::Field(field) if field::function(field) == Some(Function::Length) => Kind::Integer,
             Term::Field(field) => self.kind(field),
             Term::Count(..) => Kind::Integer,
+            Term::Distance(..) => Kind::Number,
             Term::Now(_) | Term::Value(_) => Kind::Any,
         });
         let is_numeric = matches!(operator, Operator::Beside(_)) || kinds.iter().any(|kind| is_number(*kind));

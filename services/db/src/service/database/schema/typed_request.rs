@@ -44,7 +44,8 @@ fn sorted(typed: Typed, key: &str) -> String {
         }
     }
     match typed.kind(key) {
-        _ if order::argument(key, "count").is_some() => key.into(),
+        _ if order::is_computed(key) => key.into(),
+        _ if typed.is_numbered(key) => Function::Natural.of(key),
         Kind::IntegerId => Function::Integer.of(key),
         Kind::Text if typed.declared(key).is_some_and(|it| it.is_alphabetical) => Function::Unaccent.of(key),
         _ => typed.equated(key),
@@ -89,6 +90,7 @@ fn describe(path: &str, field: &FieldType, found: &mut Vec<Value>) {
     match field.kind() {
         Kind::Time | Kind::Date => found.push(json!([path, "instant"])),
         Kind::IntegerId => found.push(json!([path, "integer"])),
+        _ if field.is_numbered => found.push(json!([path, "natural"])),
         _ => {}
     }
     field.items.iter().for_each(|item| describe(path, item, found));
