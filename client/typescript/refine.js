@@ -26,6 +26,8 @@ const OWN_OBJECTS = [
   [/^db\.(.*Request|Write)$/, "record", "Partial<T>"],
   [/^db\./, "record", "T"],
   [/^db\./, "records", "T"],
+  [/^db\.RecordChange$/, "old", "Partial<T>"],
+  [/^db\.RecordChange$/, "new", "Partial<T>"],
   [/^(event|mq)\./, "message", "T"],
 ];
 
@@ -51,6 +53,7 @@ export function refine([document, ...more]) {
   Object.assign(schemas["db.CountResponse"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
   // The description has free-form JSON here.
   Object.assign(schemas["db.SearchRequest"]?.properties?.near ?? {}, { typescript: "string | number[]" });
+  Object.assign(schemas["db.StoreFileResponse"]?.properties?.file ?? {}, { typescript: 'import("./tables.js").StoredFile' });
   for (const [address, { post }] of Object.entries(document.paths)) {
     for (const path of BYTES_FIELDS[address.split("/").slice(2).join(".").toLowerCase()] ?? []) {
       const field = fieldAt(post.requestBody.content["application/json"].schema, path, schemas);

@@ -19,11 +19,24 @@ type NewRow<Name> = Part<Name, "create">;
 /** The field that holds a table's own vectors. A read returns it only if `fields` names it. */
 export type VectorField<Name> = Name extends TableName ? (Tables[Name] extends { vector: infer Key extends string } ? Key : never) : never;
 type WithVector<Fields, Name, Value> = [VectorField<Name>] extends [never] ? Fields : Fields & { [_ in VectorField<Name>]?: Value };
-type Patch<Name> = WithVector<Partial<Omit<Row<Name>, "_expand">>, Name, number[] | null>;
+/** The names that a table's entry in `Tables` lists under `Key`. */
+type Listed<Name, Key extends string> = Name extends TableName ? (Tables[Name] extends { [_ in Key]: infer Names extends string } ? Names : never) : never;
+/** The fields that a table declares in `files`. */
+export type FileField<Name> = Listed<Name, "files">;
+/** The fields that the database numbers. Writes leave them out. */
+type NumberField<Name> = Listed<Name, "numbers">;
+
+/** A file in a record. It has a `url` if the read named its field in `links`. */
+export type StoredFile = { id: string; name: string; type: string; size: number; url?: string };
+/** A file in a write: a stored one, of which only the id counts, or one that the client uploads first. */
+export type GivenFile = (Pick<StoredFile, "id"> & Partial<StoredFile>) | Blob;
+
+type WithFiles<Fields, Name> = [FileField<Name>] extends [never] ? Fields : Fields & Partial<Pick<NewRow<Name>, FileField<Name> & keyof NewRow<Name>>>;
+type Patch<Name> = WithVector<WithFiles<Partial<Omit<Row<Name>, "_expand" | FileField<Name> | NumberField<Name>>>, Name>, Name, number[] | null>;
 type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
 export type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
 /** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
-type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "instant(" | "integer(" | "length(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
+type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "distance(" | "instant(" | "integer(" | "length(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
 type Relation<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : Exclude<keyof All & string, "_truncated">) : never;
 /** Only the first step of a nested expansion is checked. */
 type Expansion<Name> = Relation<Name> | `${Relation<Name>}.${string}`;
@@ -43,11 +56,13 @@ declare const noField: unique symbol;
 /** Accepts the maps of the request types, whose keys are any strings, but no object with named fields. */
 type OpenMap = { [noField]?: never };
 
+type Items<Name> = { [Key in Path<Name>]?: Key extends FileField<Name> ? GivenFile[] : unknown[] };
+
 interface TypedChanges<Name> {
-  unset?: (Field<Name> | VectorField<Name>)[];
+  unset?: (Exclude<Field<Name>, NumberField<Name>> | VectorField<Name>)[];
   increment?: { [_ in Path<Name>]?: number } | OpenMap;
-  add?: { [_ in Path<Name>]?: unknown[] } | OpenMap;
-  remove?: { [_ in Path<Name>]?: unknown[] } | OpenMap;
+  add?: Items<Name> | OpenMap;
+  remove?: Items<Name> | OpenMap;
 }
 
 /** The types of the fields of requests that name or hold the fields of records. */
@@ -56,6 +71,7 @@ interface Narrowed<Name> extends Required<TypedChanges<Name>> {
   fields: (Path<Name> | VectorField<Name>)[];
   orderBy: Order<Name>;
   expand: Expansion<Name>[];
+  links: FileField<Name>[];
 }
 
 type Narrow<Request, Name> = {

@@ -38,8 +38,15 @@ export async function describe(name, signal) {
   return { name, database, short, described, definition: own(described.tables, short) };
 }
 
-/** @param {string} reference Such as `teams cascade`. */
-export const referredTable = (reference) => normalized(reference.trim().split(/\s+/)[0]);
+/**
+ * Reads an entry of `references`, which is a text such as `teams cascade`, or an object.
+ * @param {string | Row} reference
+ * @returns {{ table: string, onDelete: string }}
+ */
+export function parseReference(reference) {
+  const [table, onDelete] = typeof reference === "string" ? reference.trim().split(/\s+/) : [reference.table, reference.on_delete];
+  return { table: normalized(table), onDelete: onDelete ?? "restrict" };
+}
 
 /**
  * Returns the fields that a table's definition names, in the order of its JSON Schema.
@@ -54,7 +61,7 @@ export function fieldsOf({ database, definition = {} }) {
     const [schema, reference] = [resolved(own(properties, name), definition.schema), own(references, name)];
     const types = [schema.type ?? []].flat().filter((type) => type !== "null");
     const type = reference ? "string" : types.length === 1 ? types[0] : "";
-    const target = reference && `${database}/${referredTable(reference)}`;
+    const target = reference && `${database}/${parseReference(reference).table}`;
     return { name, schema, type, isRequired: required.includes(name), target, setter: own(fields, name)?.trim() };
   });
 }
@@ -79,8 +86,8 @@ export function resolved(schema, root) {
  */
 export function referrers({ database, short, described }) {
   return Object.entries(described?.tables ?? {}).flatMap(([name, { references = {} }]) =>
-    Object.keys(references).filter((field) => referredTable(references[field]) === short)
-      .map((field) => ({ table: `${database}/${name}`, label: `${name}.${field}`, field })));
+    Object.keys(references).filter((field) => parseReference(references[field]).table === short)
+      .map((field) => ({ table: `${database}/${name}`, label: `${name}.${field}`, field, onDelete: parseReference(references[field]).onDelete })));
 }
 
 /**

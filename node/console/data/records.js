@@ -113,9 +113,7 @@ export function edit(table, row, changed) {
  * @param {Table} table
  */
 function cascades(table) {
-  const tables = table.described?.tables;
-  const labels = referrers(table)
-    .filter(({ table, field }) => /\scascade\s*$/.test(tables[table.split("/")[1]].references[field])).map(({ label }) => label);
+  const labels = referrers(table).filter(({ onDelete }) => onDelete === "cascade").map(({ label }) => label);
   return labels.length > 0 ? ` Records that depend on a deleted one through ${labels.join(", ")} are deleted too.` : "";
 }
 

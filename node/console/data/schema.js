@@ -3,7 +3,7 @@
 import { h } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { badge, button, card, empty, field, input, notice, select, table as plainTable } from "../lib/widgets.js";
-import { describe, fieldsOf, referredTable, saveSchema } from "./definition.js";
+import { describe, fieldsOf, parseReference, saveSchema } from "./definition.js";
 import { ask, jsonField, showWarnings, textarea } from "./dialogs.js";
 import { own, parseAs, parseObject, typeOf } from "./exact.js";
 import { cell, grid, link } from "./grid.js";
@@ -16,7 +16,7 @@ const TYPES = ["string", "integer", "number", "boolean", "array", "object"];
 const EFFECTS = [["restrict", "Refuse the deletion"], ["cascade", "Delete this record too"], ["unset", "Remove the field"]];
 const STANDALONE = "A standalone table has no schema. The tables of a database have one: choose “New table” and a name such as `shop/orders`.";
 const SETTER_HELP = "`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule. If it is empty, whoever may write the record sets it.";
-const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `rules`, `limits`, `indexes`, `search`, `vector` and `topic`.";
+const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `files`, `numbers`, `history`, `rules`, `limits`, `indexes`, `search`, `vector` and `topic`.";
 const LOOKUP_HELP = 'The lists that rules can test with `in`, such as `"joined": "members.team where user == $user"`.';
 
 /**
@@ -109,8 +109,8 @@ function editField(table, shown, save) {
     field("Type", select([...types, ["", "Any"]], { name: "type", value: before.type }), ""),
     field("Default", input({ name: "default", value: before.default }), "It also reaches the stored records that lack the field."),
     field("Allowed values", textarea("values", 2, before.values), "One on each line. If there are none, all are allowed."),
-    field("Refers to", select([["", "No table"], ...tables], { name: "target", value: referredTable(reference) }), ""),
-    field("If that record is deleted", select(EFFECTS, { name: "effect", value: reference.trim().split(/\s+/)[1] }), ""),
+    field("Refers to", select([["", "No table"], ...tables], { name: "target", value: parseReference(reference).table }), ""),
+    field("If that record is deleted", select(EFFECTS, { name: "effect", value: parseReference(reference).onDelete }), ""),
     field("Set by", input({ name: "setter", value: setter }), SETTER_HELP),
     field("Required", input({ name: "required", type: "checkbox", checked: isRequired }), ""),
   );
@@ -138,12 +138,21 @@ function editField(table, shown, save) {
     const definition = withField(table.definition ?? {}, named, {
       property: written === false ? false : property,
       isRequired: Boolean(values.required),
-      reference: values.target ? `${values.target} ${values.effect}` : undefined,
+      reference: values.target ? changedReference(reference, values.target, values.effect) : undefined,
       setter: values.setter.trim() || undefined,
     });
     return save(table, { definition });
   });
 }
+
+/**
+ * Keeps the form of a reference, and thus the keys that the dialog does not show.
+ * @param {string | Row} reference
+ * @param {string} table
+ * @param {string} onDelete
+ */
+const changedReference = (reference, table, onDelete) =>
+  (typeof reference === "string" ? `${table} ${onDelete}` : { ...reference, table, on_delete: onDelete });
 
 /**
  * @param {Table} table
@@ -159,7 +168,7 @@ function removeField(table, name, save) {
  * Returns a definition in which a field has these parts. A part that is undefined is removed.
  * @param {Row} definition
  * @param {string} name
- * @param {{ property?: unknown, isRequired?: boolean, reference?: string, setter?: string }} parts
+ * @param {{ property?: unknown, isRequired?: boolean, reference?: string | Row, setter?: string }} parts
  */
 function withField(definition, name, { property, isRequired, reference, setter }) {
   /** @type {(entries: Row | undefined, value: unknown) => Row | undefined} */

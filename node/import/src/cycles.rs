@@ -14,6 +14,7 @@ use super::{ids, stored};
 use client::Client;
 use node_command::failure::Failure;
 use serde_json::Value;
+use service_support_query::field_types::referenced_table;
 use std::collections::BTreeSet;
 
 pub const CHANGED: &str = "the stored record has been edited since its import, so they are not set; --update sets them";
@@ -180,7 +181,7 @@ impl<'a> Cycles<'a> {
 /// Returns the field and the target's table of each reference in a table's definition.
 pub fn targets(table: &Value) -> impl Iterator<Item = (&String, String)> {
     let references = table["references"].as_object().into_iter().flatten();
-    references.filter_map(|(field, to)| Some((field, normalized(to.as_str()?.split_whitespace().next()?))))
+    references.filter_map(|(field, to)| Some((field, normalized(referenced_table(to)?))))
 }
 
 fn leads_to(tables: &Value, from: &str, to: &str) -> bool {

@@ -24,7 +24,8 @@ const NOT_SET_UP: [(&str, &str); 13] = [
     (
         "db",
         "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert \
-         RecordMigration Import SetRules CreateIndex DropIndex ConfigureSearch ConfigureTable",
+         RecordMigration Import SetRules CreateIndex DropIndex ConfigureSearch ConfigureTable StoreFile \
+         BeginUpload FinishUpload Undelete Erase",
     ),
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters ReserveTrigger"),
     ("function", "Call Reserve Rollback"),

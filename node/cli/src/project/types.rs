@@ -3,13 +3,14 @@
 
 use super::adapters::TOOLS;
 use super::endpoint_types::EndpointTypes;
-use super::typescript::{OPEN, inlined, object, pascal_case, property};
+use super::typescript::{BLOB, OPEN, inlined, object, pascal_case, property};
 use super::{Result, globals};
 use clap::Args;
 use node_command::failure::Failure;
 use node_command::output;
 use node_push::document::{Document, Object};
 use node_push::model;
+use node_push::model::features::{self, FileField};
 use node_push::model::file::File;
 use node_push::model::json_schema::strings;
 use node_push::model::kind::{Kind, normal};
@@ -58,6 +59,10 @@ struct Table {
     references: Vec<(String, String)>,
     /// The field that holds the application's own vector. A read returns it only if `fields` names it.
     vector: Option<String>,
+    /// The file fields, each with the schema of what a write gives it.
+    files: Vec<(String, Value)>,
+    /// The fields that `db` numbers, which writes leave out.
+    numbers: Vec<String>,
 }
 
 pub struct Project {
@@ -122,7 +127,7 @@ impl Project {
             type_name.insert_str(0, "Table");
         }
         let is_reserved = |name: &str| {
-            ["Array", "Commons", "Tables", "Actors", "Actor", "Workflows", "Promise", "Error", "Refusal"]
+            ["Array", "Blob", "Commons", "Tables", "Actors", "Actor", "Workflows", "Promise", "Error", "Refusal"]
                 .contains(&name)
                 || name.starts_with("New")
         };
@@ -142,11 +147,23 @@ impl Project {
         properties.shift_insert(0, "id".into(), json!({ "type": "string" }));
         filled.insert(0, "id".into());
         let mut references = vec![];
-        for (field, text) in definition.references.cloned() {
+        for (field, reference) in definition.references.cloned() {
             let kind = if given.contains(&field) { json!("string") } else { json!(["string", "null"]) };
             properties.entry(&field).or_insert(json!({ "type": kind }));
-            references
-                .push((field, normal(&format!("{database}{}", text.split_whitespace().next().unwrap_or_default()))));
+            references.push((field, normal(&format!("{database}{}", features::target(&reference)))));
+        }
+        let mut files = vec![];
+        for (field, declaration) in definition.files.iter() {
+            let of = |file: Value| file_field(declaration, properties.get(field), given.contains(field), file);
+            let (read, written) = (of(stored_file(&["id", "name", "type", "size"])), of(given_file()));
+            properties.insert(field.clone(), read);
+            files.push((field.clone(), written));
+        }
+        let numbers = Vec::from_iter(definition.numbers.keys().cloned());
+        for field in &numbers {
+            let own = json!({ "type": "string", "readOnly": true });
+            properties.insert(field.clone(), described(own, properties.get(field)));
+            filled.push(field.clone());
         }
         for (field, setter) in definition.fields.cloned() {
             let setter = setter.trim();
@@ -183,7 +200,18 @@ impl Project {
         let own = json!({ "title": type_name, "type": "object", "properties": properties, "required": ([filled, given.clone()].concat()) });
         schema.extend(own.as_object().cloned().unwrap_or_default());
         let schema = schema.into();
-        self.tables.push(Table { name, type_name, schema, given, integer_ids, is_open, references, vector });
+        self.tables.push(Table {
+            name,
+            type_name,
+            schema,
+            given,
+            integer_ids,
+            is_open,
+            references,
+            vector,
+            files,
+            numbers,
+        });
     }
 
     pub fn json_schema(&self) -> Value {
@@ -207,21 +235,27 @@ impl Project {
             let Table { name, type_name, schema, given, is_open, .. } = table;
             let open = is_open.then(|| OPEN.to_string());
             let mut read = schema.clone();
-            let mut vector = String::new();
+            let mut special = String::new();
             if let (Some(field), Some(properties)) = (&table.vector, read["properties"].as_object_mut()) {
                 properties.shift_remove(field);
-                vector = format!("; vector: {}", json!(field));
+                special += &format!("; vector: {}", json!(field));
             }
+            special += &names_member("files", table.files.iter().map(|(field, _)| field));
+            special += &names_member("numbers", &table.numbers);
             let read = object(&read, open.clone().into_iter().chain(self.expansions(table)).collect(), true);
             let mut new = schema.clone();
             new["required"] = given.clone().into();
             for field in &table.integer_ids {
                 new["properties"][field] = json!({ "anyOf": [{ "type": "integer" }, schema["properties"][field]] });
             }
+            if let Some(properties) = new["properties"].as_object_mut() {
+                properties.extend(table.files.iter().cloned());
+                properties.retain(|field, _| !table.numbers.contains(field));
+            }
             let new = object(&new, open.into_iter().collect(), true);
             out += &format!("\n/** A record of `{name}`. */\nexport type {type_name} = {read};\n");
             out += &format!("\n/** What a new record of `{name}` is given. */\nexport type New{type_name} = {new};\n");
-            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name}{vector} }};\n", json!(name));
+            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name}{special} }};\n", json!(name));
         }
         out += &format!("\ndeclare module \"commons-client\" {{\n  interface Tables {{\n{tables}  }}\n");
         out += &exports("Actors", "", &self.actors);
@@ -255,6 +289,42 @@ impl Project {
         let all: Vec<String> = parents.chain(children).collect();
         (!all.is_empty()).then(|| format!("_expand?: {{ {}; _truncated?: string[] }}", all.join("; ")))
     }
+}
+
+/// Returns the schema of a file in a record.
+fn stored_file(required: &[&str]) -> Value {
+    let text = json!({ "type": "string" });
+    let properties = json!({ "id": text, "name": text, "type": text, "size": { "type": "integer" }, "url": text });
+    json!({ "type": "object", "properties": properties, "required": required })
+}
+
+/// Returns the schema of a file in a write: a stored one, of which only the id counts, or one that the client uploads.
+fn given_file() -> Value {
+    json!({ "anyOf": [stored_file(&["id"]), { "type": BLOB }] })
+}
+
+/// Returns the schema of a field whose files have the schema `file`. `written` is its entry in the JSON Schema.
+fn file_field(declaration: &FileField, written: Option<&Value>, is_required: bool, file: Value) -> Value {
+    let schema = match declaration.is_list() {
+        true => json!({ "type": "array", "items": file }),
+        false if is_required => file,
+        false => json!({ "anyOf": [file, { "type": "null" }] }),
+    };
+    described(schema, written)
+}
+
+/// Gives a field's schema the description of the `written` one.
+fn described(mut schema: Value, written: Option<&Value>) -> Value {
+    if let Some(description) = written.and_then(|written| written.get("description")) {
+        schema["description"] = description.clone();
+    }
+    schema
+}
+
+/// Returns a further member of a table's entry in `Tables`, whose type is one of these names, or nothing if there is none.
+fn names_member<'a>(key: &str, names: impl IntoIterator<Item = &'a String>) -> String {
+    let names = Vec::from_iter(names.into_iter().map(|name| json!(name).to_string()));
+    if names.is_empty() { String::new() } else { format!("; {key}: {}", names.join(" | ")) }
 }
 
 /// Returns an interface with a member for each export of a file, or nothing if there is none. `operator` precedes the

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 /// After this many `$ref`s in a row, a type becomes `unknown`. That ends a recursion, which a push would refuse.
 const REFERENCES_MAX: usize = 6;
 pub const OPEN: &str = "[field: string]: unknown";
+/// A `type` that JSON Schema lacks. It stands for a `File` or another `Blob`, and appears only in TypeScript.
+pub const BLOB: &str = "Blob";
 
 /// Turns `app/open_tasks` into `AppOpenTasks`.
 pub fn pascal_case(name: &str) -> String {
@@ -66,7 +68,7 @@ pub fn type_of(schema: &Value) -> String {
 fn of_kind(kind: &str, schema: &Value) -> String {
     match kind {
         "integer" | "number" => "number".into(),
-        "string" | "boolean" | "null" => kind.into(),
+        "string" | "boolean" | "null" | BLOB => kind.into(),
         "array" if schema.get("prefixItems").is_some() => "Array<unknown>".into(),
         "array" => format!("Array<{}>", type_of(&schema["items"])),
         "object" if schema.get("properties").is_none() => {

@@ -19,6 +19,7 @@ pub const SET_SCHEMA: Command<Both<ByDatabase, Database>, Warnings> = command("d
 pub const LIST_TABLES: Listing<Nothing, String> = listing("db.ListTables", "tables");
 pub const DESCRIBE_TABLE: Query<ByTable, TableState> = query("db.DescribeTable");
 pub const COUNT: Query<CountRecords, Counted> = query("db.Count");
+pub const HISTORY: Query<Both<ByTable, HistoryPage>, Changes> = query("db.History");
 
 pub const READ_CONVERSION: Query<ReadConversion, ConversionPage> = query("db.ReadConversion");
 pub const CONVERT: Command<Convert, Taken> = command("db.Convert");
@@ -43,6 +44,23 @@ pub struct CountRecords {
 #[derive(Deserialize)]
 pub struct Counted {
     pub count: Count,
+}
+
+#[derive(Serialize)]
+pub struct HistoryPage {
+    pub limit: u32,
+    pub cursor: String,
+}
+
+#[derive(Deserialize)]
+pub struct Changes {
+    pub changes: Vec<Change>,
+    pub cursor: String,
+}
+
+#[derive(Deserialize)]
+pub struct Change {
+    pub at: String,
 }
 
 #[derive(Serialize)]

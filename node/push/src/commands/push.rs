@@ -237,7 +237,7 @@ fn postpone(migrations: Vec<Migration>, steps: &[Step], report: &Report) -> Resu
     }
     let changed = steps.iter().filter(|step| step.action == Action::Update && !step.entry.kind.has_code());
     let has_new_rules = changed.flat_map(access::changes).any(|change| change.grants.is_some());
-    let drops = steps.iter().any(|step| step.is_change() && step.entry.drops().next().is_some());
+    let drops = steps.iter().any(|step| step.is_change() && step.entry.deletes_data());
     for Migration { path, code, .. } in migrations {
         if drops || has_new_rules || matches!(code, MigrationCode::Conversion(_)) {
             return refuse(&path);

@@ -1,7 +1,7 @@
 //! Reads databases and their records.
 
 use crate::api::calls::Reader;
-use crate::api::db::{self, CountRecords};
+use crate::api::db::{self, Change, CountRecords, HistoryPage};
 use crate::api::endpoint::{Both, Cursor, Nothing};
 use crate::document::Document;
 use crate::error::Result;
@@ -9,7 +9,11 @@ use crate::model::database::Table;
 use crate::model::kind::Kind;
 use crate::model::live::{Count, DatabaseState, Live, TableState};
 use crate::model::step::Entry;
+use jiff::Timestamp;
 use serde_json::Value;
+
+const HISTORY_PAGE_ENTRIES: u32 = 1000;
+const HISTORY_PAGES_MAX: usize = 20;
 
 pub fn database(api: &Reader, name: &str) -> Result<Option<Live>> {
     let Some(Both(state, reply)) = api.find(db::DESCRIBE_DATABASE, name.into())? else { return Ok(None) };
@@ -82,4 +86,19 @@ pub fn may_have(api: &Reader, database: &Entry, table: &str, test: &str, field: 
     let query = format!("{test}(`{}`)", field.replace('`', "``"));
     let request = CountRecords { table: format!("{}/{table}", database.name[0]), query };
     !api.read(db::COUNT, request).is_ok_and(|reply| reply.count.0 == 0)
+}
+
+/// Returns whether a table's history has an entry from before a time, or is too long to find that out.
+pub fn may_have_history_before(api: &Reader, table: &str, time: Timestamp) -> bool {
+    let is_older = |change: &Change| !change.at.parse::<Timestamp>().is_ok_and(|at| at >= time);
+    let mut cursor = String::new();
+    for _ in 0..HISTORY_PAGES_MAX {
+        match api.read(db::HISTORY, Both(table.into(), HistoryPage { limit: HISTORY_PAGE_ENTRIES, cursor })) {
+            Ok(page) if page.changes.iter().any(is_older) => return true,
+            Ok(page) if page.cursor.is_empty() => return false,
+            Ok(page) => cursor = page.cursor,
+            Err(error) => return !error.has_reason("no_history"),
+        }
+    }
+    true
 }

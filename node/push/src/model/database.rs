@@ -1,5 +1,6 @@
 //! The definitions of databases and tables, in the shape of `db.SetSchema`.
 
+use super::features::{FileField, Numbering, TableHistory};
 use super::kind::normal;
 use crate::document::{Document, Field, Map, Object, documents};
 use crate::error::{Result, invalid};
@@ -23,7 +24,11 @@ documents! {
         renamed: Map<String>,
         backfill: Object,
         dropped: Vec<String>,
-        references: Map<String>,
+        /// Each is a text or an object. [`features`](super::features) reads both forms.
+        references: Map<Value>,
+        files: Map<FileField>,
+        numbers: Map<Numbering>,
+        history: TableHistory,
         /// Who may set each protected field.
         fields: Map<String>,
         /// The user's JSON Schema.
@@ -125,14 +130,27 @@ impl Table {
     }
 
     /// Gives the keys of `fields` the names that they have after this table's renames.
-    pub(crate) fn with_current_keys(&self, fields: &Map<String>) -> Map<String> {
+    pub(crate) fn with_current_keys<T: Clone>(&self, fields: &Map<T>) -> Map<T> {
         fields.iter().map(|(name, value)| (self.current(name).into(), value.clone())).collect()
+    }
+
+    /// Returns the rules for the table's records and for its history, each after what it lets an end user do.
+    pub(crate) fn all_rules(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        self.rules.by_verb().into_iter().chain([("read the history of", self.history.read.as_str())])
+    }
+
+    /// Returns the rules that show the table's values: that of its records, and that of its history.
+    pub(crate) fn read_rules(&self) -> [&str; 2] {
+        [self.rules.read.as_str(), self.history.read.as_str()]
     }
 
     /// Returns the table without anything that admits end users, or that needs a lookup.
     pub(crate) fn without_rules(&self) -> Table {
         let mut table = self.clone();
         table.rules.unset();
+        if let Some(history) = table.history.typed_mut() {
+            history.read.unset();
+        }
         for (_, setter) in table.fields.typed_mut().into_iter().flatten() {
             *setter = without_rule(setter).into();
         }

@@ -5,7 +5,7 @@
 
 use super::database::{Database, Table, without_rule};
 use super::{indexes, json_schema};
-use crate::document::{Document, Map, Object};
+use crate::document::{Document, Field, Map, Object};
 use crate::error::{Problem, Result, refused};
 use std::collections::BTreeSet;
 
@@ -40,7 +40,8 @@ pub fn revert(earlier: &mut Database, live: &Database) -> Result<()> {
         // A name that is no longer dropped may have new values.
         table.dropped.edit().retain(|field| live.is_dropped(field));
         table.renamed = reversed_renames(table, live).into();
-        let backfill = backfills(table, [live, &*table]);
+        let mut backfill = backfills(table, [live, &*table]);
+        backfill.retain(|field, _| !table.is_number(field));
         // `db` admits any value of a backfilled field, even where the schema has kept end users from setting it.
         for field in backfill.keys() {
             if table.names(field).iter().all(|name| !is_defined(table, name) && json_schema::forbids(schema, name)) {
@@ -53,13 +54,30 @@ pub fn revert(earlier: &mut Database, live: &Database) -> Result<()> {
     Ok(())
 }
 
+/// Keeps an `earlier` database from deleting entries of the `live` histories. Returns a warning for each other period.
+pub fn keep_histories(earlier: &mut Database, live: &Database) -> Vec<String> {
+    let mut warnings = vec![];
+    for (name, table) in earlier.tables_mut() {
+        let Some(live) = live.find(name).map(|live| &live.history) else { continue };
+        let (was, is) = (table.history.keep.cloned(), &*live.keep);
+        if table.history.is_shorter_than(live) {
+            table.history.edit().keep = live.keep.clone();
+            warnings.push(format!("tables.{name}.history.keep stays {is}, because {was} would delete entries"));
+        } else if live.is_shorter_than(&table.history) {
+            warnings
+                .push(format!("tables.{name}: the entries that history.keep = {is:?} has deleted do not come back"));
+        }
+    }
+    warnings
+}
+
 /// Returns the renames of an `earlier` table, and those that lead from the live names back to its own.
 fn reversed_renames(earlier: &Table, live: &Table) -> Map<String> {
     let mut renamed = earlier.renamed.cloned();
     for old in live.renamed.keys() {
         let all = live.names(old);
-        let is_known =
-            |name: &&&str| earlier.names(name).len() > 1 || is_defined(earlier, name) || is_in_vector(earlier, name);
+        let is_used = |name: &str| is_defined(earlier, name) || is_in_vector(earlier, name) || earlier.groups_by(name);
+        let is_known = |name: &&&str| earlier.names(name).len() > 1 || is_used(name);
         let is_first = |name: &&&str| live.renamed.values().all(|new| new != **name);
         let own = earlier.current(all.iter().find(is_known).or(all.iter().find(is_first)).unwrap_or(&all[0]));
         for name in all.iter().filter(|name| **name != own) {
@@ -103,15 +121,17 @@ pub fn check_removal(name: &str, old: &Table, new: &Table) -> Result<()> {
 }
 
 impl Table {
-    /// Replaces the old names in the top-level properties, protections, references, backfills and indexes.
+    /// Replaces the old names in the top-level properties, backfills and indexes, and in the keys of the other
+    /// declarations of fields.
     pub fn with_current_names(&self) -> Table {
         let mut table = self.clone();
         if let Some(schema) = table.schema.typed_mut() {
             json_schema::rename_fields(schema, self);
         }
-        for fields in [table.fields.typed_mut(), table.references.typed_mut()].into_iter().flatten() {
-            *fields = self.with_current_keys(fields);
-        }
+        self.rename_keys(&mut table.fields);
+        self.rename_keys(&mut table.references);
+        self.rename_keys(&mut table.files);
+        self.rename_keys(&mut table.numbers);
         if let Some(backfill) = table.backfill.typed_mut() {
             *backfill = backfills(self, [self]);
         }
@@ -119,6 +139,12 @@ impl Table {
             indexes::rename_keys(index, &mut |name| self.current(name).into());
         }
         table
+    }
+
+    fn rename_keys<T: Clone>(&self, declarations: &mut Field<Map<T>>) {
+        if let Some(all) = declarations.typed_mut() {
+            *all = self.with_current_keys(all);
+        }
     }
 }
 
@@ -150,7 +176,8 @@ fn is_filled(table: &Table, field: &str) -> bool {
 }
 
 fn defined(table: &Table) -> impl Iterator<Item = &str> {
-    let declared = table.fields.keys().chain(table.references.keys()).chain(table.backfill.keys()).map(String::as_str);
+    let declared = table.fields.keys().chain(table.references.keys()).chain(table.backfill.keys());
+    let declared = declared.chain(table.files.keys()).chain(table.numbers.keys()).map(String::as_str);
     json_schema::properties(&table.schema).chain(declared).chain(json_schema::required(&table.schema))
 }
 
@@ -162,13 +189,14 @@ fn is_in_vector(table: &Table, name: &str) -> bool {
     *table.vector.from == name || *table.vector.field == name
 }
 
-/// Returns whether a table's rules, indexes, search or vector name one of its own fields.
+/// Returns whether a table's rules, indexes, search, vector, `per` or `same` name one of its own fields.
 fn is_read(table: &Table, name: &str) -> bool {
-    let rules = table.rules.by_verb().into_iter().map(|(_, rule)| rule);
+    let rules = table.all_rules().map(|(_, rule)| rule);
     let unquoted = rules.flat_map(|rule| rule.split(['\'', '"']).step_by(2));
     let words = unquoted.flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !"_.$".contains(c)));
     let mut paths = words.chain(table.search.iter().map(String::as_str));
     paths.any(|path| path.split('.').next() == Some(name))
         || is_in_vector(table, name)
+        || table.groups_by(name)
         || table.indexes.iter().any(|index| indexes::has_field(index, |field| field == name))
 }

@@ -78,6 +78,8 @@ impl Database {
 fn declares_all_of(table: &Table, other: &Table) -> bool {
     other.fields.keys().all(|name| table.fields.contains_key(name))
         && other.references.keys().all(|name| table.references.contains_key(name))
+        && other.files.keys().all(|name| table.files.contains_key(name))
+        && other.numbers.keys().all(|name| table.numbers.contains_key(name))
         && other.backfill.keys().all(|name| table.backfill.contains_key(name))
 }
 

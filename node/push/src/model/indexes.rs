@@ -8,14 +8,29 @@ pub fn keep(table: &mut Table, old: &[Index]) -> Vec<String> {
     if table.indexes.mistyped().is_some() {
         return kept;
     }
+    let implied = table.number_indexes();
     for index in old {
         let Some(index) = current(table, index) else { continue };
-        if !table.indexes.iter().filter_map(|new| current(table, new)).any(|new| is_same(&new, &index)) {
+        if !table.indexes.iter().chain(&implied).filter_map(|new| current(table, new)).any(|new| is_same(&new, &index))
+        {
             kept.push(index.name() + &index.condition().map(|query| format!(" where {query}")).unwrap_or_default());
             table.indexes.edit().push(index);
         }
     }
     kept
+}
+
+/// Adds a unique index, or makes the table's own index of these fields unique.
+pub fn require_unique(table: &mut Table, index: Index) {
+    let Some(index) = current(table, &index) else { return };
+    let has = |own: &Index| current(table, own).is_some_and(|own| is_same(&own, &index));
+    if table.number_indexes().iter().any(has) {
+        return;
+    }
+    match table.indexes.iter().position(has) {
+        Some(at) => table.indexes.edit()[at].unique.set(true),
+        None => table.indexes.edit().push(index),
+    }
 }
 
 fn is_same(a: &Index, b: &Index) -> bool {

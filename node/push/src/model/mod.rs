@@ -9,6 +9,7 @@ pub mod database;
 pub(crate) mod declared;
 pub(crate) mod diff;
 pub(crate) mod earlier;
+pub mod features;
 pub mod file;
 pub(crate) mod generation;
 pub mod history;

@@ -221,6 +221,13 @@ impl Entry {
         normal(&format!("{}/{table}", self.name[0]))
     }
 
+    /// Returns whether a database deletes the values of a field, or entries of a history.
+    pub fn deletes_data(&self) -> bool {
+        let mut tables = self.canonical.database().tables.iter();
+        self.drops().next().is_some()
+            || tables.any(|(name, table)| table.history.is_shorter_than(&self.old().database().table(name).history))
+    }
+
     /// Returns each table in which a database newly drops fields, with the first of them.
     pub fn drops(&self) -> impl Iterator<Item = (&String, &String)> {
         self.canonical.database().tables.iter().filter_map(|(name, table)| {

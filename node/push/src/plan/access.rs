@@ -1,4 +1,4 @@
-//! Says how a step changes who has access and which fields are dropped, for a dry run and to notice a checkout that
+//! Says how a step changes who has access and which data is deleted, for a dry run and to notice a checkout that
 //! brings an earlier state back.
 
 use crate::document::{Document, Map, to_json};
@@ -63,7 +63,7 @@ impl Changes<'_> {
     }
 
     fn rules(&mut self, table: &str, [old, new]: [&Table; 2]) {
-        for ((verb, old), (_, new)) in old.rules.by_verb().into_iter().zip(new.rules.by_verb()) {
+        for ((verb, old), (_, new)) in old.all_rules().zip(new.all_rules()) {
             self.add(&format!("{verb} {table}"), [old, new].map(by_rule));
         }
     }
@@ -103,6 +103,18 @@ impl Changes<'_> {
         }
     }
 
+    /// Likewise, an old checkout would delete the entries that a longer history has kept since.
+    fn history(&mut self, table: &str, old: &Table, new: &Table) {
+        let (subject, was, is) = (format!("keep {table}"), old.history.keep.cloned(), new.history.keep.cloned());
+        if new.history.is_shorter_than(&old.history) {
+            let line = format!("drops: the history of {table} loses the entries that are older than {is}");
+            self.push(line, &subject, [NOBODY.into(), is]);
+        } else if old.history.is_shorter_than(&new.history) {
+            let line = format!("drops: the history of {table} no longer loses its entries after {was}");
+            self.push(line, &subject, [was, NOBODY.into()]);
+        }
+    }
+
     fn database(&mut self, [old, new]: [&Database; 2]) {
         for name in old.lookups.keys() {
             let line = format!("access: every rule that uses ${name} changes with that lookup");
@@ -112,7 +124,11 @@ impl Changes<'_> {
             self.rules(table, [old.table(table), new.table(table)]);
             let (Some(old), Some(new)) = (old.tables.get(table), new.tables.get(table)) else { continue };
             self.drops(table, old, new);
-            let both = [old, new].map(|it| new.with_current_keys(&it.fields));
+            self.history(table, old, new);
+            let both = [old, new].map(|it| {
+                let numbers = it.numbers.keys().map(|field| (field.clone(), "server".to_string()));
+                new.with_current_keys(&it.fields.cloned().into_iter().chain(numbers).collect())
+            });
             for field in keys(both.each_ref()) {
                 self.add(&format!("set {table}.{field}"), both.each_ref().map(|it| by_protection(it.get(field))));
             }

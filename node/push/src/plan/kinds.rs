@@ -12,7 +12,7 @@ use crate::model::notes::Memo;
 use crate::model::project::{Content, Options};
 use crate::model::spec::{Code, Domains, FileRules, Spec, as_set};
 use crate::model::step::Entry;
-use crate::model::{declared, indexes};
+use crate::model::{declared, features, indexes};
 
 /// Adds to an entry the content of its files, and any settings of the account that the push must keep.
 pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -> Result<()> {
@@ -92,7 +92,7 @@ pub(super) fn keep_referring_tables(new: &mut Database, live: Option<&Live>) -> 
     while let Some(name) = needed.pop() {
         if new.find(&name).is_none() {
             let table = old.table(&name);
-            needed.extend(table.references.values().filter_map(|to| to.split_whitespace().next()).map(normal));
+            needed.extend(table.references.values().map(features::target));
             warnings.push(format!(
                 "tables.{name} is closed to end users, but stays in the schema until no records depend on its references"
             ));

@@ -15,6 +15,7 @@ mod public_url;
 pub mod push;
 mod recorded;
 pub mod relax;
+mod relax_features;
 pub mod restore;
 mod restored;
 mod sign_in;

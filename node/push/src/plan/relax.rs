@@ -4,11 +4,12 @@
 //! validation is relaxed, field by field, so that it admits the records of both releases and those that a migration
 //! has brought part of the way.
 
+use super::relax_features;
 use crate::document::to_json;
 use crate::model::database::{Database, Rules, Table, without_rule};
+use crate::model::features::target;
 use crate::model::json_schema::{self, Additions};
 use crate::model::json_schema::{covers, property};
-use crate::model::kind::normal;
 use crate::model::spec::FileRules;
 use crate::model::step::Entry;
 use crate::model::{declared, indexes};
@@ -33,7 +34,7 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
     let mut stage = with_closed_tables(old, new);
     let types = new.field_types();
     declared::before_switch(&mut stage, old, new);
-    let conditions = Vec::from_iter(old.tables.values().map(|table| (&table.rules, &table.fields)));
+    let conditions = Vec::from_iter(old.tables.values().map(|table| (&table.rules, &table.fields, &table.history)));
     let conditions = to_json(&(conditions, &old.lookups)).replace('`', "");
     for (name, table) in stage.tables_mut() {
         let Some(wanted) = new.tables.get(name) else { continue };
@@ -66,6 +67,7 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
             let earlier = std::mem::replace(&mut table.indexes, wanted.indexes.clone());
             indexes::keep(table, &earlier);
         }
+        relax_features::prepare(table, old.table(name), wanted, migrates);
     }
     keep_ids(&mut stage, old, new);
     stage
@@ -82,11 +84,10 @@ fn admit_migrations(table: &mut Table, wanted: &Table, conditions: &str) {
         }
     }
     let references = named.with_current_keys(&wanted.references);
-    let target = |to: &String| to.split_whitespace().next().map(String::from);
     let is_followed = |name: &str| conditions.contains(&format!("{name}.")) || conditions.contains(&format!(".{name}"));
     if let Some(all) = table.references.typed_mut() {
         all.retain(|field, to| {
-            target(to) == references.get(named.current(field)).and_then(target)
+            Some(target(to)) == references.get(named.current(field)).map(target)
                 || wanted.is_dropped(field)
                 || named.names(field).into_iter().any(is_followed)
         });
@@ -131,18 +132,26 @@ fn keep_vectors(stage: &mut Database, old: &Database, new: &Database) {
     }
 }
 
-/// Lets only those read a table whom both releases admit, while it has fields that the new one drops. The new rule was
-/// written for records without them.
+/// Lets only those read a table or its history whom both releases admit, while it has fields that the new one drops. The
+/// new rules were written for records without them.
 fn hide_dropped_fields(stage: &mut Database, old: &Database, new: &Database) {
     for (name, table) in stage.tables_mut() {
         let [before, after] = [old, new].map(|database| database.table(name));
-        let [was, is] = [before, after].map(|table| table.rules.read.as_str());
-        if is.trim().is_empty() || after.dropped.iter().all(|field| table.is_dropped(field)) {
+        if after.dropped.iter().all(|field| table.is_dropped(field)) {
             continue;
         }
-        let both = if was == is { is.into() } else { format!("({was}) and ({is})") };
-        let is_unusable = was.trim().is_empty() || both.len() > RULE_BYTES_MAX || uses_changed_lookup(was, old, new);
-        table.rules.edit().read.set(if is_unusable { String::new() } else { both });
+        let of_both = |was: &str, is: &str| {
+            let both = if was == is { is.into() } else { format!("({was}) and ({is})") };
+            let is_unusable =
+                was.trim().is_empty() || both.len() > RULE_BYTES_MAX || uses_changed_lookup(was, old, new);
+            (!is.trim().is_empty()).then_some(if is_unusable { String::new() } else { both })
+        };
+        if let Some(rule) = of_both(&before.rules.read, &after.rules.read) {
+            table.rules.edit().read.set(rule);
+        }
+        if let Some(rule) = of_both(&before.history.read, &after.history.read) {
+            table.history.edit().read.set(rule);
+        }
     }
 }
 
@@ -152,9 +161,9 @@ pub fn uses_changed_lookup(rule: &str, old: &Database, new: &Database) -> bool {
     words.filter_map(|word| word.strip_prefix('$')).any(|name| old.lookups.get(name) != new.lookups.get(name))
 }
 
-/// Returns the tables whose read rule in a stage of the switch is not yet that of the new release.
+/// Returns the tables whose read rules in a stage of the switch are not yet those of the new release.
 pub fn hidden_tables<'a>(stage: &'a Database, new: &'a Database) -> impl Iterator<Item = &'a String> {
-    new.tables.keys().filter(|name| new.table(name).rules.read != stage.table(name).rules.read)
+    new.tables.keys().filter(|name| new.table(name).read_rules() != stage.table(name).read_rules())
 }
 
 /// Returns the database after a failure: the old one, which also admits what has been written under `live`.
@@ -178,6 +187,7 @@ fn narrowed(mut stage: Database, new: &Database) -> Database {
         if let Some(wanted) = new.tables.get(name) {
             table.schema.set(wanted.schema.cloned());
             table.indexes.set(wanted.indexes.cloned());
+            relax_features::narrow(table, wanted);
             // The new schema may lack the field that the old release embeds.
             if table.embedded_field().is_some_and(|field| !declared::is_defined(wanted, wanted.current(field))) {
                 table.vector = wanted.vector.clone();
@@ -219,6 +229,7 @@ fn widen_all(stage: &mut Database, other: &Database) {
     for (name, table) in stage.tables_mut() {
         if let Some(other) = other.tables.get(name) {
             widen(table, other, Additions::Ignore);
+            relax_features::serve_both(table, other);
         }
     }
 }
@@ -234,7 +245,7 @@ fn keep_ids(stage: &mut Database, base: &Database, other: &Database) {
         let Some(own) = base.tables.get(name) else {
             // The references of the other release's tables must admit the ids that stay text.
             for (field, to) in &table.references.cloned() {
-                if keeps_text(&normal(to.split_whitespace().next().unwrap_or_default()))
+                if keeps_text(&target(to))
                     && let Some(declared) = table.schema.edit().get_mut("properties").and_then(|all| all.get_mut(field))
                 {
                     *declared = json_schema::union(declared, &of_type("string"), Additions::Ignore);

@@ -89,9 +89,13 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
         return Ok(());
     }
     let note = saved.note.clone().unwrap_or(Note { is_only_found: true, ..Note::default() });
+    let mut keeps_history = false;
     match &mut spec {
         Spec::Database(database) => {
             declared::revert(database, entry.old().database())?;
+            let warnings = declared::keep_histories(database, entry.old().database());
+            keeps_history = !warnings.is_empty();
+            entry.warnings.extend(warnings);
             entry.warnings.extend(kinds::keep_referring_tables(database, entry.live.as_ref()));
         }
         Spec::SignIn(_) | Spec::Domains(_) => entry.note.memo.clone_from(&note.memo),
@@ -124,7 +128,8 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
     if let (Some(live), Some(version)) = (&entry.live, entry.version) {
         step.details.push(format!("version: {} -> {version}", live.deployment.version));
     }
-    if step.details.is_empty() && entry.note.declared == note.declared && !is_stopped {
+    // A history that keeps its period needs a step too, which shows the warning.
+    if step.details.is_empty() && entry.note.declared == note.declared && !is_stopped && !keeps_history {
         return Ok(());
     }
     step.action = if entry.live.is_some() { Action::Update } else { Action::Create };

@@ -58,7 +58,7 @@ pub(super) fn is_acting(entry: &Entry) -> bool {
 /// Returns an entry as the account has it, but without its rules and topics. Returns `None` if it has none.
 fn closed(entry: &Entry) -> Option<Spec> {
     let is_open = |table: &Table| {
-        let has_rules = table.rules.by_verb().iter().any(|(_, rule)| !rule.is_empty());
+        let has_rules = table.all_rules().any(|(_, rule)| !rule.is_empty());
         has_rules || !table.topic.is_empty() || !table.triggers.is_empty()
     };
     match entry.old() {

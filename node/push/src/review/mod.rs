@@ -3,6 +3,7 @@
 
 pub mod adoption;
 pub mod backlog;
+pub mod declarations;
 mod drops;
 mod outdated;
 pub mod pinned;
@@ -11,6 +12,7 @@ pub mod removed_fields;
 mod results;
 pub mod rollback;
 mod survey;
+mod tenants;
 mod tested;
 mod uncovered;
 mod waiting;

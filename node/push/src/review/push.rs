@@ -1,6 +1,6 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{adoption, drops, outdated, pinned, results, survey, uncovered};
+use super::{adoption, declarations, drops, outdated, pinned, results, survey, uncovered};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
@@ -18,6 +18,8 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
             .chain(adoption::reopened_rules(entry))
             .chain(adoption::tested_fields(entry))
             .chain(adoption::misfits(api, entry, entry.old(), migrations))
+            .chain(declarations::misfits(api, entry, entry.old(), migrations))
+            .chain(declarations::shortened_histories(api, entry))
             .chain(results::objection(api, entry, migrations))
             .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
@@ -62,7 +64,8 @@ pub fn preview(api: &Reader, report: &Report, steps: Vec<Step>, migrations: &[Mi
             continue;
         }
         let found = survey::database(api, &entry.name[0], entry.canonical.database(), migrations)?;
-        report.warn_of(&step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
+        let broken = found.broken.into_iter().map(|it| it.line).collect();
+        report.warn_of(&step, &[found.misfits, broken, found.duplicates, found.failures, found.remarks].concat());
         samples.extend(found.samples);
     }
     for migration in migrations {

@@ -46,15 +46,19 @@ fn find(api: &Reader, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     found
 }
 
-/// Returns the properties of `old` that `new` does not account for. A schema without properties names no fields at all.
+/// Returns the properties, file fields and numbers of `old` that `new` does not account for. A schema without properties
+/// names no fields at all.
 fn removed(old: &Table, new: &Table) -> Vec<String> {
     let (before, after) = (normalised(&old.schema, old), normalised(&new.schema, new));
     let kept: Vec<&str> = properties(&after).collect();
-    let is_declared =
-        |name: &str| kept.contains(&name) || new.fields.contains_key(name) || new.references.contains_key(name);
+    let declared = new.fields.keys().chain(new.references.keys()).chain(new.files.keys()).chain(new.numbers.keys());
+    let declared: Vec<&str> = declared.map(|name| new.current(name)).collect();
+    let is_declared = |name: &str| kept.contains(&name) || declared.contains(&name);
     let is_removed = |name: &&str| {
         let is_vector = new.vector_field() == Some(new.current(name));
         *name != "id" && !is_vector && !is_declared(new.current(name)) && !old.is_dropped(name) && !new.is_dropped(name)
     };
-    properties(&before).filter(is_removed).filter(|_| !kept.is_empty()).map(String::from).collect()
+    let others = old.files.keys().chain(old.numbers.keys()).map(|name| old.current(name));
+    let all = properties(&before).chain(others.filter(|name| before["properties"].get(name).is_none()));
+    all.filter(is_removed).filter(|_| !kept.is_empty()).map(String::from).collect()
 }

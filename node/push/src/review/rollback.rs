@@ -1,6 +1,6 @@
 //! Finds the reasons why today's data does not fit an earlier set-up.
 
-use super::{adoption, outdated, survey, uncovered};
+use super::{adoption, declarations, outdated, survey, uncovered};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::fetch::{self, conversions};
@@ -51,8 +51,9 @@ fn of_steps(api: &Reader, report: &Report, steps: &[Step], earlier: &Earlier) ->
                 if !earlier.has_more_misfits(entry, &survey.misfit_counts) {
                     survey.misfits.clear();
                 }
-                [survey.misfits, survey.duplicates, repeated_backfills(api, entry), exposed_fields(api, entry, earlier)]
-                    .concat()
+                let broken = declarations::newly_broken(&survey, entry.old().database(), entry.spec.database());
+                let (backfills, exposed) = (repeated_backfills(api, entry), exposed_fields(api, entry, earlier));
+                [survey.misfits, broken, survey.duplicates, backfills, exposed].concat()
             }
             _ => Vec::from_iter(earlier.newer_state(entry)),
         };
@@ -79,11 +80,12 @@ fn exposed_fields(api: &Reader, database: &Entry, earlier: &Earlier) -> Vec<Stri
     let earlier = earlier.database();
     let objection = |(table, before): (&String, &Table)| {
         let live = now.spec.database().table(table);
-        let [was, is] = [before, live].map(|table| table.rules.read.trim());
-        let is_same = was == is && !relax::uses_changed_lookup(was, earlier, now.spec.database());
-        if is_same || ["", "false"].contains(&was) || is == "true" {
-            return None;
-        }
+        let may_admit_more = |(was, is): &(&str, &str)| {
+            let is_same = was == is && !relax::uses_changed_lookup(was, earlier, now.spec.database());
+            !is_same && !["", "false"].contains(was) && *is != "true"
+        };
+        let [were, are] = [before, live].map(|table| table.read_rules().map(str::trim));
+        let (was, _) = were.into_iter().zip(are).find(may_admit_more)?;
         let mut newer = declared::newer_fields(before, live).into_iter();
         let field = newer.find(|field| fetch::tables::may_have(api, database, table, "exists", field))?;
         Some(format!(

@@ -3,6 +3,7 @@
 //! The records pass page by page through a `db` in memory that has the proposed schema. Only hashes of their ids and
 //! unique keys are kept, with the first id for each key.
 
+use super::tenants::{self, hash};
 use crate::api::calls::{Reader, decode};
 use crate::api::endpoint::{Both, ByDatabase, ByTable};
 use crate::document::{Map, to_value};
@@ -10,6 +11,7 @@ use crate::engine::LocalEngine;
 use crate::error::{Error, Result};
 use crate::fetch;
 use crate::model::database::{Database, Table};
+use crate::model::features::{self, FileField};
 use crate::model::kind::normal;
 use crate::model::migration::{Converted, Converter, Migration, Put, without_later_backfills};
 use sdk::runtime::Run;
@@ -18,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::collections::{HashMap, HashSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// How many examples each finding gets.
 const EXAMPLES: usize = 3;
@@ -34,6 +35,7 @@ pub struct Survey {
     /// The number of records that do not fit, by table.
     pub misfit_counts: BTreeMap<String, u64>,
     pub duplicates: Vec<String>,
+    pub broken: Vec<Broken>,
     /// The records in which a field that a conversion sets would not fit, or is not declared.
     pub bad_results: Vec<String>,
     /// The conversions that would fail.
@@ -43,8 +45,26 @@ pub struct Survey {
     pub samples: BTreeMap<String, Vec<String>>,
 }
 
+/// A file field that has other values than files, or a reference whose `same` does not hold.
+pub struct Broken {
+    pub table: String,
+    pub field: String,
+    pub line: String,
+}
+
 /// Surveys the tables of a database that a migration converts, or whose definition in `proposed` is new.
 pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migration]) -> Result<Survey> {
+    including(api, name, proposed, pending, &[])
+}
+
+/// Works like [`database`], but surveys the `also` tables in any case.
+pub fn including(
+    api: &Reader,
+    name: &str,
+    proposed: &Database,
+    pending: &[Migration],
+    also: &[&String],
+) -> Result<Survey> {
     let Some(live) = fetch::tables::database(api, name)? else {
         return Ok(Survey::default());
     };
@@ -59,17 +79,30 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
         let stage = Stage { path, table, converter, skipped, changed: Finding::default() };
         surveyor.add_stage(stage, without_later_backfills(name, proposed, &pending[at..]))?;
     }
+    let mut surveyed = vec![];
+    for state in &live.database.states {
+        let (table, Some(new)) = (&state.name, surveyor.tables.get(&state.name)) else { continue };
+        let is_unenforced = state.indexes.iter().any(|index| index.unique && !index.ready);
+        let is_converted = surveyor.stages.iter().any(|stage| stage.table == *table);
+        let is_changed = !has_same_constraints(live.spec.database().table(table), new);
+        surveyed
+            .extend((is_unenforced || is_converted || is_changed || also.contains(&table)).then_some(table.as_str()));
+    }
+    surveyor.checks = tenants::checks(&surveyor.tables, |table| surveyed.contains(&table));
     for state in &live.database.states {
         let table = state.name.clone();
-        let Some(new) = surveyor.tables.get(&table).cloned() else { continue };
-        let old = live.spec.database().table(&table);
-        let is_unenforced = state.indexes.iter().any(|index| index.unique && !index.ready);
-        let is_converted = surveyor.stages.iter().any(|stage| stage.table == table);
-        if !is_unenforced && !is_converted && has_same_constraints(old, &new) {
+        if !surveyed.contains(&table.as_str()) {
+            if surveyor.checks.iter().any(|check| check.involves(&table)) {
+                fetch::tables::export(api, name, &table, |records| {
+                    surveyor.add_to_checks(&table, &records);
+                    Ok(())
+                })?;
+            }
             continue;
         }
+        let (old, new) = (live.spec.database().table(&table), surveyor.tables[&table].clone());
         for (field, to) in new.references.iter().filter(|_| new.references != old.references) {
-            let to = normal(to.split_whitespace().next().unwrap_or_default());
+            let to = features::target(to);
             fetch::tables::export(api, name, &to, |records| {
                 surveyor.targets.extend(records.iter().map(|record| hash((&to, id_of(record)))));
                 Ok(())
@@ -79,7 +112,7 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
         fetch::tables::export(api, name, &table, |records| surveyor.add(&table, records, 0, false))?;
     }
     let mut survey = surveyor.finish();
-    if !survey.misfits.is_empty() || !survey.duplicates.is_empty() {
+    if !survey.misfits.is_empty() || !survey.duplicates.is_empty() || !survey.broken.is_empty() {
         let scripts = pending.iter().filter(|migration| migration.converter().is_none());
         survey
             .remarks
@@ -92,6 +125,8 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
 fn has_same_constraints(old: &Table, new: &Table) -> bool {
     *old.schema == *new.schema
         && old.references == new.references
+        && old.files == new.files
+        && old.numbers == new.numbers
         && old.indexes == new.indexes
         && old.renamed == new.renamed
         && old.backfill == new.backfill
@@ -131,8 +166,15 @@ struct TriedRecords {
     bad_fields: Vec<Map<String>>,
 }
 
-fn hash(value: impl std::hash::Hash) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+/// Says why a value is not what a file field holds, if that is so.
+fn file_problem(field: &FileField, value: &Value) -> Option<&'static str> {
+    let is_file = |it: &Value| ["id", "name", "type"].iter().all(|key| it[key].is_string()) && it["size"].is_u64();
+    match value {
+        Value::Null => None,
+        Value::Array(all) if all.iter().all(is_file) => (!field.is_list()).then_some("a list instead of one file"),
+        one if is_file(one) => field.is_list().then_some("one file instead of a list"),
+        _ => Some("not a file"),
+    }
 }
 
 #[derive(Default)]
@@ -149,6 +191,11 @@ impl Finding {
 
     fn records(&self) -> String {
         format!("{} record{}", self.count, if self.count == 1 { "" } else { "s" })
+    }
+
+    fn line(&self, table: &str, what: &str) -> Option<String> {
+        let line = format!("{}{} would {what}, such as {}", place(table), self.records(), self.examples.join(", "));
+        (self.count > 0).then_some(line)
     }
 }
 
@@ -169,6 +216,8 @@ struct Tally {
     misfits: Finding,
     undeclared: Finding,
     bad_results: Finding,
+    /// For each file field, the records that have something else in it.
+    not_files: BTreeMap<String, Finding>,
     /// For each unique index, the id of the first record with each key, and the later records.
     indexes: BTreeMap<String, (HashMap<u64, String>, Finding)>,
 }
@@ -182,6 +231,7 @@ struct Surveyor<'a> {
     stages: Vec<Stage<'a>>,
     /// The table and id of the records that can be referred to.
     targets: HashSet<u64>,
+    checks: Vec<tenants::Check>,
     tallies: BTreeMap<String, Tally>,
     survey: Survey,
 }
@@ -196,8 +246,9 @@ impl<'a> Surveyor<'a> {
         let service = service.ok_or_else(|| Error::Run("this build has no service db".into()))?;
         let sandbox = Sandbox::new(service.clone());
         let tables = schema.tables.iter().map(|(name, table)| (normal(name), table.clone())).collect();
-        let (stages, targets, tallies, survey) = Default::default();
-        let surveyor = Surveyor { service, sandbox, tables, engine: &api.engine, stages, targets, tallies, survey };
+        let (stages, targets, checks, tallies, survey) = Default::default();
+        let surveyor =
+            Surveyor { service, sandbox, tables, engine: &api.engine, stages, targets, checks, tallies, survey };
         surveyor.set_schema(AFTER, schema).map(|()| surveyor)
     }
 
@@ -250,7 +301,16 @@ impl<'a> Surveyor<'a> {
             }
         }
         let tried = self.try_records(AFTER, table, TryRecords { records: &records, ..TryRecords::default() })?;
-        let tally = self.tallies.entry(table.into()).or_default();
+        self.add_to_checks(table, &tried.records);
+        let (definition, tally) = (&self.tables[table], self.tallies.entry(table.into()).or_default());
+        for (field, declaration) in definition.with_current_keys(&definition.files) {
+            let found = tally.not_files.entry(field.clone()).or_default();
+            for record in &tried.records {
+                if let Some(problem) = file_problem(&declaration, &record[&field]) {
+                    found.add(|| format!("{} ({problem})", id_of(record)));
+                }
+            }
+        }
         for (record, fields) in tried.records.iter().zip(&tried.undeclared).filter(|(_, fields)| !fields.is_empty()) {
             tally.undeclared.add(|| format!("{} ({fields})", id_of(record)));
         }
@@ -280,6 +340,12 @@ impl<'a> Surveyor<'a> {
             }
         }
         Ok(())
+    }
+
+    fn add_to_checks(&mut self, table: &str, records: &[Value]) {
+        for check in self.checks.iter_mut().filter(|check| check.involves(table)) {
+            records.iter().for_each(|record| check.add(table, &id_of(record), record));
+        }
     }
 
     fn convert(&mut self, at: usize, records: &[Value]) -> Result<Vec<Value>> {
@@ -322,12 +388,18 @@ impl<'a> Surveyor<'a> {
             let count = format!("{} would change", changed.records());
             survey.samples.insert(path.into(), [vec![count], changed.examples].concat());
         }
-        for (table, Tally { misfits, undeclared, bad_results, indexes, .. }) in self.tallies {
-            let line = |found: &Finding, what: &str| {
-                let line =
-                    format!("{}{} would {what}, such as {}", place(&table), found.records(), found.examples.join(", "));
-                (found.count > 0).then_some(line)
-            };
+        for check in &self.checks {
+            let (table, field, mut found) = (check.table.clone(), check.field.clone(), Finding::default());
+            check.broken().for_each(|(id, name)| found.add(|| format!("{id} (another {name})")));
+            let line = found.line(&table, &format!("break `same` by referring to {} in {field}", check.target));
+            survey.broken.extend(line.map(|line| Broken { table, field, line }));
+        }
+        for (table, Tally { misfits, undeclared, bad_results, not_files, indexes, .. }) in self.tallies {
+            let line = |found: &Finding, what: &str| found.line(&table, what);
+            for (field, found) in not_files {
+                let line = line(&found, &format!("not fit the file field {field}"));
+                survey.broken.extend(line.map(|line| Broken { table: table.clone(), field, line }));
+            }
             survey.misfit_counts.insert(table.clone(), misfits.count as u64);
             survey.misfits.extend(line(&misfits, "not fit"));
             survey.bad_results.extend(line(&bad_results, "get a value from a migration that the schema forbids"));

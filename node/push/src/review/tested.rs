@@ -9,7 +9,7 @@ pub fn by_any_rule(database: &Database, table: &str, field: &str) -> bool {
     let mut rules = vec![];
     for (name, definition) in database.tables.iter() {
         let of_fields = definition.fields.values().map(|it| it.trim()).filter(|it| without_rule(it) != *it);
-        let texts = definition.rules.by_verb().into_iter().map(|(_, rule)| rule).chain(of_fields);
+        let texts = definition.all_rules().map(|(_, rule)| rule).chain(of_fields);
         rules.extend(texts.map(|text| (name.as_str(), text)));
     }
     by_rules(database, rules, table, field)

@@ -50,7 +50,7 @@ impl Rollout<'_> {
         Ok(())
     }
 
-    /// Returns the steps of the databases that have yet to drop fields.
+    /// Returns the steps of the databases that have yet to drop fields or shorten a history.
     fn install(&self, step: &mut Step) -> Result<Vec<Step>> {
         let (path, inside) = (dotted(&step.entry.path), self.api.inside(&step.entry.name[0]));
         at(&path, installation::open(self.api, &mut step.entry, &step.declared))?;
@@ -62,7 +62,7 @@ impl Rollout<'_> {
             switched = switched.and_then(|()| progress::release_holds(&inside, PROJECT));
         }
         let has_switched = switched.is_ok();
-        let drops = |step: &mut Step| step.action == Action::Update && step.entry.drops().next().is_some();
+        let drops = |step: &mut Step| step.action == Action::Update && step.entry.deletes_data();
         let dropping = inner.deferred.extract_if(.., drops).collect();
         if let Err(why) = switched.and_then(|()| at(&path, self.apply(step))).and_then(|()| inner.tighten()) {
             let lines: Vec<_> = [why.detail()].into_iter().chain(inner.runner.abandon(has_switched)).collect();

@@ -7,7 +7,7 @@
 //! | migrate | Records | old |
 //! | check | Nothing. Unique indexes must be ready, values must fit their new types, and apps must pass their [`trial`]. | old |
 //! | switch | Rules, settings and then code, one entry at a time. Migrated tables take no writes. | either |
-//! | tighten | Validation becomes that of the new release, and fields and entries are removed. | new |
+//! | tighten | Validation becomes that of the new release, histories get shorter, and fields and entries are removed. | new |
 //!
 //! No progress is stored. Every stage starts from what the account has, so the next push finishes a killed one.
 
@@ -33,7 +33,7 @@ use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
 use crate::plan::{access, relax, triggers};
 use crate::report::Report;
-use crate::review::adoption;
+use crate::review::{adoption, declarations};
 use installations::{callers_first, callers_last};
 
 const DUPLICATES: &str = "Remove the duplicates, by hand or in a migration. To give the index up, remove it from the \
@@ -306,7 +306,10 @@ impl<'a> Rollout<'a> {
 
     fn check_adoption(&self, steps: &[Step]) -> Result<()> {
         // The account has a stage between the two releases by now.
-        let misfits = |step: &Step| adoption::misfits(self.api, &step.entry, &self.earlier.spec(&step.entry)?, &[]);
+        let misfits = |Step { entry, .. }: &Step| {
+            let old = self.earlier.spec(entry)?;
+            adoption::misfits(self.api, entry, &old, &[]).or_else(|| declarations::misfits(self.api, entry, &old, &[]))
+        };
         match steps.iter().filter(|step| step.sets(Kind::Database)).find_map(misfits) {
             Some(why) => Err(Error::Run(format!("{why}. To push anyway, pass --force"))),
             None => Ok(()),
