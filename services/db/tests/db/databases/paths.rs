@@ -318,8 +318,8 @@ fn a_rule_whose_value_lacks_its_quotes_or_dollar_sign_is_refused() {
 #[test]
 fn an_unknown_function_is_named_on_either_side_of_a_query_or_a_rule() {
     let s = with_tables(json!({"t": {}}));
-    for text in ["distance(lat, lng, 52.5, 13.4) < 5000", "a < distance(b)"] {
-        let why = "there is no function distance()";
+    for text in ["nearness(lat, lng, 52.5, 13.4) < 5000", "a < nearness(b)"] {
+        let why = "there is no function nearness()";
         refused(s.ask::<CountRequest>(json!({"table": "app/t", "query": text})), BAD_QUERY, why);
         refused(set_schema(&s, json!({"tables": {"t": {"rules": {"read": text}}}})), BAD_SCHEMA, why);
     }

@@ -9,9 +9,10 @@ use crate::api::inner::Hit;
 use crate::service::database::files::links;
 use crate::service::database::integrity::fields::Data;
 use crate::service::database::schema::Schema;
+use crate::service::database::schema::declared::Declared;
 use crate::service::query::NEVER;
 use crate::service::query::merge::PAGE_BYTES;
-use crate::service::record::stored;
+use crate::service::record::{field, stored};
 use crate::service::table::part;
 use sdk::prelude::*;
 
@@ -59,6 +60,19 @@ impl Linked {
         }
         let advice = if is_nested { ", or of a record that `expand` adds" } else { "" };
         Err(format!("this is not a file field of {}{advice}", self.table))
+    }
+
+    /// Replaces each of a request's `fields` that lies within a linked field by that whole field, which has the files'
+    /// ids and gets their links.
+    pub fn widen(&self, declared: &Declared, fields: &mut [String]) {
+        for path in fields.iter_mut().filter(|_| !self.is_empty()) {
+            if let (name, Some(rest)) = field::split_first(path)
+                && self.fields.iter().any(|linked| linked == declared.current(&name))
+            {
+                let length = path.len() - rest.len() - 1;
+                path.truncate(length);
+            }
+        }
     }
 
     /// Adds the links to some of the data of a record that the caller may read.

@@ -162,12 +162,14 @@ pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
 pub fn step(view: &View, BoundStepRequest { step: req, bindings }: BoundStepRequest) -> Result<Stepped> {
     let reader = bindings.reader.as_ref();
     let (schema, table) = open(view, &req.part, reader)?;
-    let (declared, fields) = (schema.declared(&table), req.fields.clone());
-    let req = schema.request(&table, req);
+    let (declared, mut fields) = (schema.declared(&table), req.fields.clone());
+    let mut req = schema.request(&table, req);
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
     let mut expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
     let linked = linked::resolve(&schema, &table, &bindings.links, &mut expansions)?;
+    linked.widen(declared, &mut req.fields);
+    linked.widen(declared, &mut fields);
     if query == NEVER {
         return Ok(Stepped { warnings, ..Default::default() });
     }

@@ -19,12 +19,13 @@ use sdk::prelude::*;
 pub fn find(view: &View, FindNearestRequest { step, bindings, vector, model }: FindNearestRequest) -> Result<Nearest> {
     let reader = bindings.reader.as_ref();
     let (schema, name) = reads::open(view, &step.part, reader)?;
-    let written_fields = step.fields.clone();
+    let mut written_fields = step.fields.clone();
     let step = schema.request(&name, step);
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, warnings, .. } = conditions::of_read(view, &name, &step, &bindings, &mut seen)?;
     let mut expansions = expand::resolve(view, &name, &bindings, &mut seen)?;
     let linked = linked::resolve(&schema, &name, &bindings.links, &mut expansions)?;
+    linked.widen(schema.declared(&name), &mut written_fields);
     let section = view.read_section(&name);
     let Some((table, state)) = schema.tables.get(&name).zip(section.get(&STATE)?.filter(|state| state.is_declared))
     else {
