@@ -90,6 +90,11 @@ impl ConnectArgs {
         self.resolve().and_then(|context| token_of(&context)).ok().filter(|token| !token.is_empty())
     }
 
+    /// Returns the file of the certificate authority that the connection trusts, if one is given.
+    pub fn resolved_ca(&self) -> Option<PathBuf> {
+        self.resolve().ok()?.ca
+    }
+
     pub fn inside(&self, installation: Option<String>) -> ConnectArgs {
         ConnectArgs { installation, ..self.clone() }
     }

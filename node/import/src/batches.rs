@@ -56,7 +56,7 @@ pub struct Tally {
     pub warnings: Vec<(u64, String, &'static str)>,
 }
 
-fn is_zero(count: &u64) -> bool {
+pub fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 

@@ -1,7 +1,8 @@
 //! `commons db export TABLE [FILE]` writes a table's records, in the order of their creation.
 
 use super::file::{FileFormat, Record};
-use super::vectors;
+use super::record_files::download::Downloads;
+use super::{definitions, record_files, vectors};
 use clap::Args;
 use client::Client;
 use indicatif::{ProgressBar, ProgressFinish};
@@ -26,6 +27,9 @@ pub struct Export {
     /// Export only the records that match this query
     #[arg(long, default_value = "", hide_default_value = true)]
     query: String,
+    /// Do not download the content of file fields into the folder FILE.files
+    #[arg(long)]
+    without_files: bool,
 }
 
 #[derive(Args)]
@@ -37,10 +41,29 @@ pub struct Destination {
     format: Option<FileFormat>,
 }
 
+impl Destination {
+    /// Returns `None` for standard output.
+    fn path(&self) -> Option<&Path> {
+        self.file.as_deref().filter(|path| *path != "-")
+    }
+
+    /// Prints the number of records, unless the records themselves went to standard output.
+    pub fn report(&self, exported: u64, format: Format) -> Result<(), Failure> {
+        let show = |_| output::show(format, &json!({ "exported": exported }), |_| format!("exported: {exported}"));
+        self.path().map_or(Ok(()), show)
+    }
+}
+
 pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), Failure> {
     // `Read` takes a table that does not exist as an empty one.
     let described = client.call_json("db", "DescribeTable", &json!({ "table": asked.table })).await?;
-    let vector_field = vectors::field(client, &asked.table).await?;
+    let table = definition(client, &asked.table).await?;
+    let (vector_field, file_fields) = (table.vector_field(), record_files::fields(&table));
+    // A device has no folder beside it.
+    let path = asked.to.path().filter(|path| !path.starts_with("/dev") && (path.is_file() || !path.exists()));
+    let has_folder = !file_fields.is_empty() && !asked.without_files;
+    let mut downloads = path.filter(|_| has_folder).map(|it| Downloads::begin(client, &asked.table, it)).transpose()?;
+    let mut left_out = 0;
     let read = async |cursor: String| {
         let request = json!({ "table": asked.table, "query": asked.query, "limit": 1000, "cursor": cursor });
         let mut page = client.call_json("db", "Read", &request).await?;
@@ -48,20 +71,52 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
         if asked.table.contains('/')
             && page["records"].as_array().into_iter().flatten().any(|it| it["_renamed"].is_object())
         {
-            let definition = super::definitions::definitions(client, &asked.table).await?.own;
+            let definition = definitions::definitions(client, &asked.table).await?.own;
             remove_old_names(&mut page["records"], &definition);
         }
-        if let Some(field) = &vector_field
+        if let Some(field) = vector_field
             && let Some(records) = page["records"].as_array_mut()
         {
             vectors::add(client, &asked.table, field, records).await?;
+        }
+        for record in page["records"].as_array().into_iter().flatten() {
+            let files = file_fields.iter().flat_map(|field| record_files::items(&record[field]));
+            match &mut downloads {
+                Some(downloads) => downloads.add(record, &file_fields).await?,
+                None => left_out += files.filter(|file| file.is_object()).count(),
+            }
         }
         if cursor.is_empty() {
             output::warnings(&page);
         }
         Ok(page)
     };
-    write(&asked.to, described["count"].as_u64(), format, read).await
+    let exported = write(&asked.to, described["count"].as_u64(), read).await?;
+    if left_out > 0 && !asked.without_files {
+        output::remark(&format!(
+            "warning: the records have only the names of their files, and the content is left out ({left_out} in all). \
+             To get it in a folder beside them, name a file to export to"
+        ));
+    }
+    let Some((downloads, path)) = downloads.zip(path) else { return asked.to.report(exported, format) };
+    let (files, folder) = (downloads.count, record_files::folder_of(path));
+    downloads.finish()?;
+    let result = json!({ "exported": exported, "files": files });
+    output::show(format, &result, |_| format!("exported: {exported}, files in {}: {files}", folder.display()))
+}
+
+/// Returns an empty definition for a table that has none, or whose definition the token may not read.
+async fn definition(client: &Client, table: &str) -> Result<Table, Failure> {
+    let Some((database, name)) = table.split_once('/') else { return Ok(Table::default()) };
+    match client.call_json("db", "DescribeDatabase", &json!({ "database": database })).await {
+        Err(error) if error.answer().is_some_and(|answer| answer.code == 403) => {
+            output::remark(
+                "warning: if the table has vectors or files, exporting them needs the scope db:DescribeDatabase",
+            );
+            Ok(Table::default())
+        }
+        described => Ok(Table::parse(described?["tables"][definitions::normalized(name)].clone())),
+    }
 }
 
 fn remove_old_names(records: &mut Value, definition: &Value) {
@@ -76,14 +131,14 @@ fn remove_old_names(records: &mut Value, definition: &Value) {
     }
 }
 
-/// Writes all pages. `read` takes a cursor, and returns an object with `records` and the next `cursor`.
+/// Writes all pages, and returns the number of records. `read` takes a cursor, and returns an object with `records` and
+/// the next `cursor`.
 pub async fn write(
     asked: &Destination,
     count: Option<u64>,
-    format: Format,
     mut read: impl AsyncFnMut(String) -> Result<Value, Failure>,
-) -> Result<(), Failure> {
-    let path = asked.file.as_deref().filter(|path| *path != "-");
+) -> Result<u64, Failure> {
+    let path = asked.path();
     let kind = match asked.format.or(path.and_then(FileFormat::of)) {
         None if path.is_some() => return Err(Failure::Usage("end the file's name in .csv, .json or .jsonl".into())),
         kind => kind.unwrap_or(FileFormat::Jsonl),
@@ -140,9 +195,7 @@ pub async fn write(
         partial.as_file().sync_all()?;
         partial.persist(path).map(drop).map_err(|failed| failed.error)
     };
-    finish().map_err(failed)?;
-    drop(bar);
-    path.map_or(Ok(()), |_| output::show(format, &json!({ "exported": exported }), |_| format!("exported: {exported}")))
+    finish().map(|()| exported).map_err(failed)
 }
 
 fn add_columns(columns: &mut Record, record: &Value) -> Result<(), Failure> {

@@ -6,15 +6,20 @@ use super::definitions::Definitions;
 use super::file::FileArgs;
 use super::file::epochs;
 use super::file::fields::Fields;
-use super::stored;
+use super::record_files::upload::{RECORDS_AT_ONCE, Uploads};
+use super::{record_files, stored};
 use clap::Args;
 use client::Client;
-use futures::{StreamExt, stream};
+use futures::{StreamExt, TryStreamExt, stream};
+use node_command::connect::ConnectArgs;
 use node_command::failure::Failure;
 use node_command::output::Format;
+use node_push::document::Document;
+use node_push::model::database::Table;
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, Write};
+use std::path::PathBuf;
 
 /// Up to this many rows are created in the order of the file. A longer file has several batches in flight.
 const ORDERED_ROWS_MAX: u64 = 10_000;
@@ -45,14 +50,20 @@ impl Import {
     pub fn op(&self) -> &'static str {
         if self.update { "upsert" } else { "create" }
     }
+
+    pub(crate) fn uploads<'a>(&self, client: &'a Client, target: &'a ConnectArgs, folder: PathBuf) -> Uploads<'a> {
+        Uploads { client, target, folder, updates: self.update, restores_deleted: self.restore_deleted }
+    }
 }
 
-pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
+pub async fn run(client: &Client, node: &ConnectArgs, asked: Import, format: Format) -> Result<(), Failure> {
     if !asked.times.is_empty() {
         return Err(Failure::Usage("--times applies only to the import of a whole SQLite file".into()));
     }
     let Definitions { tables, own } = super::definitions::definitions(client, &asked.table).await?;
     let (op, restores_deleted) = (asked.op(), asked.restore_deleted);
+    let uploads = asked.uploads(client, node, record_files::folder_of(&asked.source.file));
+    let file_fields = record_files::fields(&Table::parse(own.clone()));
     let Import { table, source, update, .. } = asked;
     let database = table.split_once('/').map(|(database, _)| database);
     let fields = Fields::of(&own, source.map.clone());
@@ -62,10 +73,12 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
     // A row may refer to an earlier one, which must be stored first.
     let in_flight = if rows <= ORDERED_ROWS_MAX || cycles.refers_to_own_table() { 1 } else { IN_FLIGHT_MAX };
 
-    let writer = Writer { client, table: &table, op, database, restores_deleted, skips_changed: !update };
+    let writer =
+        Writer { client, table: &table, op, database, restores_deleted, skips_changed: !update, uploads, file_fields };
     let write = async |batch: Result<Batch, Failure>| {
         let mut batch = batch?;
         writer.adopt_aliases(&mut batch.rows).await?;
+        writer.attach_files(&mut batch).await?;
         let mut waiting = cycles.prepare(&mut batch, update).await?;
         writer.write(batch, &mut waiting).await.map(|tally| (tally, waiting))
     };
@@ -117,6 +130,8 @@ struct Writer<'a> {
     restores_deleted: bool,
     /// Whether a record that has been written since its creation keeps the references that it has.
     skips_changed: bool,
+    uploads: Uploads<'a>,
+    file_fields: Vec<String>,
 }
 
 impl Writer<'_> {
@@ -128,6 +143,25 @@ impl Writer<'_> {
             if let Some(alias) = row.aliases.iter().find(|alias| found.contains_key(*alias)) {
                 row.id.clone_from(alias);
                 row.record.insert("id".into(), alias.as_str().into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the rows' files, and takes out the rows that have one which cannot be stored.
+    async fn attach_files(&self, batch: &mut Batch) -> Result<(), Failure> {
+        if self.file_fields.is_empty() {
+            return Ok(());
+        }
+        let attach = async |mut row: Row| {
+            let attached = self.uploads.attach((self.table, &row.id), &mut row.record, &self.file_fields).await;
+            attached.map(|attached| (row, attached))
+        };
+        let mut all = stream::iter(std::mem::take(&mut batch.rows)).map(attach).buffered(RECORDS_AT_ONCE);
+        while let Some((row, attached)) = all.try_next().await? {
+            match attached {
+                Ok(()) => batch.rows.push(row),
+                Err(why) => batch.tally.fail(row.line, why),
             }
         }
         Ok(())
@@ -190,7 +224,7 @@ impl Writer<'_> {
                 let why = error.detail.trim_start_matches("writes[0].");
                 match exists {
                     true => tally.existing += 1,
-                    false if row.version.is_null() => tally.fail(row.line, why.into()),
+                    false if row.version.is_null() => tally.fail(row.line, self.uploads.explain(why, &row.record)),
                     false => tally.fail(row.line, format!("the record's references could not be set: {why}")),
                 }
                 continue;

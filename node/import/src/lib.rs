@@ -8,6 +8,7 @@ pub mod export;
 pub mod file;
 mod ids;
 pub mod import;
+mod record_files;
 mod repeats;
 mod stored;
 pub mod user_export;

@@ -25,7 +25,7 @@ pub async fn run(client: &Client, to: &Destination, format: Format) -> Result<()
         }
         Ok(json!({ "records": records, "cursor": page["cursor"] }))
     };
-    export::write(to, None, format, read).await?;
+    to.report(export::write(to, None, read).await?, format)?;
     for (users, what) in [(second_factors, "second factors"), (providers, "links to providers")] {
         if users > 0 {
             output::remark(&format!("warning: {what} are not exported; users who have one: {users}"));

@@ -34,9 +34,9 @@ pub async fn db(target: &ConnectArgs, verb: DbVerb, format: Format) -> Result<()
             if target.installation.is_some() {
                 return Err(Failure::Usage("a package defines its own tables: import each from JSON or CSV".into()));
             }
-            database::run(&client, *asked, format).await
+            database::run(&client, target, *asked, format).await
         }
-        DbVerb::Import(asked) => import::run(&client, *asked, format).await,
+        DbVerb::Import(asked) => import::run(&client, target, *asked, format).await,
         DbVerb::Export(asked) => export::run(&client, asked, format).await,
         DbVerb::Sql(asked) => sql::run(&client, asked, format).await,
     }

@@ -1,7 +1,7 @@
 //! Writes a table's definition, as `db.SetSchema` takes it. It has no rules, so end users cannot reach the table.
 
 use super::cells::{Converter, shown};
-use super::model::{Column, Index, IndexKey, OnDelete, Reading, Table, Test};
+use super::model::{Column, Files, Index, IndexKey, OnDelete, Reading, Table, Test};
 use super::reader::quoted;
 use super::references::INDEXES_MAX;
 use super::syntax;
@@ -34,6 +34,9 @@ pub fn of(table: &mut Table, converter: &Converter) -> Value {
         }
         properties.insert(column.name.clone(), property);
         required.extend(column.is_required.then_some(column.name.as_str()));
+        if let Some(files) = &column.files {
+            definition["files"][&column.name] = file_field(files);
+        }
         if let Some(stamp) = column.stamp {
             definition["fields"][&column.name] = stamp.into();
         }
@@ -57,7 +60,20 @@ pub fn of(table: &mut Table, converter: &Converter) -> Value {
     definition
 }
 
+fn file_field(files: &Files) -> Value {
+    let mut field = Map::from_iter(files.max.map(|max| ("max".into(), max.into())));
+    field.insert("max_bytes".into(), files.max_bytes.into());
+    field.extend((!files.types.is_empty()).then(|| ("types".into(), files.types.clone().into())));
+    field.into()
+}
+
 fn property(column: &Column) -> Value {
+    match &column.files {
+        Some(Files { max: Some(_), .. }) => return json!({ "type": "array" }),
+        Some(_) if column.allows_null => return json!({ "type": ["object", "null"] }),
+        Some(_) => return json!({ "type": "object" }),
+        None => {}
+    }
     let mut types = match column.reading() {
         Reading::Plain => column.types.iter().copied().collect(),
         Reading::Id | Reading::Date | Reading::Time => vec!["string"],
@@ -115,6 +131,11 @@ fn indexes(table: &mut Table, converter: &Converter) -> Vec<Value> {
             let is_of_reference = !index.is_unique && references.contains(&new["fields"]);
             new["fields"][0] == "id" || is_of_reference || listed.iter().any(covers)
         };
+        let holds_files = |key: &IndexKey| table.column(&key.column).is_some_and(|column| column.files.is_some());
+        if index.keys.iter().any(holds_files) {
+            table.omissions.push("an index of the names of files".into());
+            continue;
+        }
         match written(table, &index, converter) {
             Some(new) if is_needless(&new) => {}
             Some(new) if listed.iter().chain([&new]).map(cost).sum::<usize>() + references.len() <= INDEXES_MAX => {

@@ -3,8 +3,10 @@
 use super::plan::Plan;
 use super::spool::fits;
 use super::target::Target;
-use crate::batches::{BATCH_ROWS_MAX, Tally, concerns_rows};
+use crate::batches::{BATCH_ROWS_MAX, Tally, concerns_rows, is_zero};
+use crate::record_files::upload::{RECORDS_AT_ONCE, Uploads};
 use client::Client;
+use futures::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
 use node_command::failure::Failure;
 use node_command::output;
@@ -20,6 +22,8 @@ pub struct Outcome {
     pub records: Tally,
     pub tables: BTreeMap<String, Tally>,
     pub users: Tally,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub missing_files: u64,
 }
 
 pub struct Loader<'a> {
@@ -28,6 +32,7 @@ pub struct Loader<'a> {
     pub plan: &'a Plan,
     pub op: &'static str,
     pub restores_deleted: bool,
+    pub uploads: Uploads<'a>,
     pub bar: ProgressBar,
 }
 
@@ -116,14 +121,19 @@ impl Loader<'_> {
 
     /// A checked row can still conflict with a stored record. A refused batch is halved until that row's group is alone.
     async fn write(&self, groups: &[Vec<usize>], outcome: &mut Outcome) -> Result<(), Failure> {
-        let mut parts = vec![groups];
+        let prepared = stream::iter(groups).map(|group| self.prepare(group)).buffered(RECORDS_AT_ONCE);
+        let mut ready = vec![];
+        for (writes, problem) in prepared.try_collect::<Vec<_>>().await? {
+            let Some(why) = problem else {
+                ready.push(writes);
+                continue;
+            };
+            writes.iter().for_each(|write| self.report(&text(write, "table"), write, &why));
+            self.count(&Vec::from_iter(&writes), &Value::Null, outcome);
+        }
+        let mut parts = Vec::from_iter((!ready.is_empty()).then_some(&ready[..]));
         while let Some(groups) = parts.pop() {
-            let mut writes = vec![];
-            for row in groups.iter().flatten() {
-                let (table, record) = self.plan.spool.read(*row).map_err(Failure::Run)?;
-                let table = &self.plan.catalog.tables[table].name;
-                writes.push(json!({ "op": self.op, "table": table, "id": record["id"], "record": record }));
-            }
+            let writes = Vec::from_iter(groups.iter().flatten());
             let request =
                 json!({ "database": self.database, "writes": writes, "restore_deleted": self.restores_deleted });
             let reply = match self.client.call_json("db", "Import", &request).await {
@@ -138,14 +148,35 @@ impl Loader<'_> {
                 }
                 reply => reply?,
             };
-            for (at, write) in writes.iter().enumerate() {
-                let status = reply["statuses"][at].as_str().unwrap_or("failed");
-                outcome.records.count(status);
-                outcome.tables.entry(text(write, "table")).or_default().count(status);
-            }
-            self.bar.inc(writes.len() as u64);
+            self.count(&writes, &reply["statuses"], outcome);
         }
         Ok(())
+    }
+
+    /// Stores the files of a group of rows. Returns its writes, and why they cannot be made if a file was refused.
+    async fn prepare(&self, group: &[usize]) -> Result<(Vec<Value>, Option<String>), Failure> {
+        let (mut writes, mut problem) = (vec![], None);
+        for row in group {
+            let (table, mut record) = self.plan.spool.read(*row).map_err(Failure::Run)?;
+            let (table, id) = (&self.plan.catalog.tables[table], text(&record, "id"));
+            let fields = Vec::from_iter(table.columns.iter().filter(|it| it.files.is_some()).map(|it| it.name.clone()));
+            if let Some(record) = record.as_object_mut().filter(|_| problem.is_none()) {
+                let name = format!("{}/{}", self.database, table.name);
+                problem = self.uploads.attach((&name, &id), record, &fields).await?.err();
+            }
+            writes.push(json!({ "op": self.op, "table": table.name, "id": id, "record": record }));
+        }
+        Ok((writes, problem))
+    }
+
+    /// A write without a status has failed.
+    fn count(&self, writes: &[&Value], statuses: &Value, outcome: &mut Outcome) {
+        for (at, write) in writes.iter().enumerate() {
+            let status = statuses[at].as_str().unwrap_or("failed");
+            outcome.records.count(status);
+            outcome.tables.entry(text(write, "table")).or_default().count(status);
+        }
+        self.bar.inc(writes.len() as u64);
     }
 
     fn report(&self, table: &str, row: &Value, why: &str) {

@@ -5,7 +5,7 @@ use crate::file::dates::Order;
 use crate::file::epochs::Count;
 use serde_json::Value;
 use service_support_sql::file::Cell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 #[derive(Default)]
 pub struct Catalog {
@@ -70,6 +70,28 @@ pub struct Column {
     pub reference: Option<(String, OnDelete)>,
     /// The ids that its values refer to, where they are spelt differently, as `DE` is for `de` under `NOCASE`.
     pub parents: HashMap<String, String>,
+    /// This is given if its values are the names of files.
+    pub files: Option<Files>,
+}
+
+/// A file field.
+#[derive(Default)]
+pub struct Files {
+    /// The id of PocketBase's collection.
+    pub collection: String,
+    /// The most files, if the field is a list.
+    pub max: Option<u64>,
+    pub max_bytes: u64,
+    pub types: Vec<String>,
+    /// The files that have been found, by the position of their row.
+    pub rows: BTreeMap<usize, Vec<Value>>,
+}
+
+impl Files {
+    pub fn value(&self, row: usize) -> Value {
+        let found = self.rows.get(&row).cloned().unwrap_or_default();
+        if self.max.is_some() { found.into() } else { found.into_iter().next().unwrap_or_default() }
+    }
 }
 
 /// The way in which the cells of a column become values.

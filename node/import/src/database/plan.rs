@@ -13,6 +13,7 @@ use crate::file::{FileArgs, Record};
 use node_command::output;
 use serde_json::Value;
 use service_support_query::field_types;
+use std::path::PathBuf;
 
 pub struct Plan {
     pub catalog: Catalog,
@@ -21,6 +22,10 @@ pub struct Plan {
     pub definitions: Record,
     pub spool: Spool,
     pub order: Order,
+    /// The folder of PocketBase's files.
+    pub storage: PathBuf,
+    /// A line for each file that a row names, and that cannot be read.
+    pub missing_files: Vec<String>,
 }
 
 pub fn make(args: &FileArgs, times: &[Stated], project: &Project, target: &Target) -> Result<Plan, String> {
@@ -39,9 +44,14 @@ pub fn make(args: &FileArgs, times: &[Stated], project: &Project, target: &Targe
 
     let mut definitions = existing_definitions(tables, project, target);
     let declared = field_types::compile(&definitions);
+    let (storage, mut missing_files) = (pocketbase::files::storage(&args.file), vec![]);
     for table in tables.iter_mut() {
         let types = declared.get(&table.name).filter(|_| project.tables.contains_key(&table.name));
+        if let Some(types) = types {
+            pocketbase::files::follow_definition(table, types);
+        }
         survey::run(&reader, &converter, table, types)?;
+        missing_files.extend(pocketbase::files::find(&reader, &converter, table, &storage)?);
     }
     references::resolve(&reader, &converter, tables)?;
     for table in tables.iter_mut().filter(|table| !project.tables.contains_key(&table.name)) {
@@ -58,7 +68,7 @@ pub fn make(args: &FileArgs, times: &[Stated], project: &Project, target: &Targe
         return Err(format!("{} of its rows cannot be imported", rehearsal.problems.count));
     }
     let order = spool.order(tables);
-    Ok(Plan { catalog, users, definitions, spool, order })
+    Ok(Plan { catalog, users, definitions, spool, order, storage, missing_files })
 }
 
 /// Returns the tables of the database, and those of the file that only the project has so far.
@@ -69,6 +79,9 @@ fn existing_definitions(tables: &[Table], project: &Project, target: &Target) ->
         // Only a push opens a table, because an environment may give it other rules.
         let mut closed = declared.as_object().cloned().unwrap_or_default();
         closed.retain(|key, _| key != "rules" && key != "topic");
+        if let Some(Value::Object(history)) = closed.get_mut("history") {
+            history.shift_remove("read");
+        }
         let definition = definitions.entry(&table.name).or_insert(closed.into());
         // An interrupted import has not yet declared its deferred references.
         for (field, to) in declared["references"].as_object().into_iter().flatten() {

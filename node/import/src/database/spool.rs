@@ -178,7 +178,10 @@ pub fn fits(rows: usize, bytes: usize) -> bool {
 fn record(table: &Table, id: &str, cells: &[Cell], converter: &Converter) -> Result<Value, String> {
     let mut record = Record::from_iter([("id".into(), id.into())]);
     for (column, cell) in table.columns.iter().zip(cells).filter(|(column, _)| column.name != "id") {
-        let value = converter.value(column, cell).map_err(|why| format!("{}: {why}", column.name))?;
+        let value = match &column.files {
+            Some(files) => files.value(table.rows[id]),
+            None => converter.value(column, cell).map_err(|why| format!("{}: {why}", column.name))?,
+        };
         record.insert(column.name.clone(), value);
     }
     Ok(record.into())

@@ -56,6 +56,8 @@ pub fn run(
     })?;
     settle_key(table, ids, declared, &mut all);
     for (column, mut findings) in table.columns.iter_mut().zip(all).filter(|(column, _)| column.name != "id") {
+        // A file field's cells hold names, whatever its type is.
+        let declared = declared.filter(|_| column.files.is_none());
         if let Some(reading) = declared.and_then(|types| reading_of(types.get(&column.name)?.kind(), column)) {
             findings.readings = vec![reading];
         }

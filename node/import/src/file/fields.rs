@@ -76,7 +76,7 @@ impl Field {
             names_null: allows_null && kind.is_some() && !is_null_implied,
             null_was_dropped: is_null_implied || typed.is_stamped || kind == Some(Kind::Id),
             is_required: typed.is_required,
-            has_default: typed.default.is_some() || typed.is_stamped,
+            has_default: typed.default.is_some() || typed.is_stamped || typed.is_numbered,
             forbids_empty: typed.values.as_ref().is_some_and(|values| values.iter().all(|value| value != "")),
             ..Field::new(name, kind)
         }

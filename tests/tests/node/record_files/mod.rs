@@ -1,6 +1,7 @@
 //! The commands `import` and `export` of `commons db` and `commons user`.
 
 mod dumps;
+mod file_fields;
 mod pocketbase;
 mod round_trip;
 mod sqlite;

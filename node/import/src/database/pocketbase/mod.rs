@@ -3,6 +3,7 @@
 //! Since PocketBase 0.23, the column `fields` lists all fields with their options. Before, the column `schema` listed only
 //! the user's fields, each with an object `options`.
 
+pub mod files;
 pub mod users;
 
 use super::model::{Catalog, ForeignKey, Index, OnDelete, Reading, Table};
@@ -108,7 +109,8 @@ fn apply_field(table: &mut Table, field: &Value, own: &Collection, collections: 
     column.is_required = field["required"] == true;
     column.default.take_if(|_| column.is_required);
     // PocketBase writes the empty text where a field has no value.
-    column.empty_is_null = !is_list && ["date", "autodate", "relation", "select", "json"].contains(&kind.as_str());
+    column.empty_is_null =
+        !is_list && ["date", "autodate", "relation", "select", "json", "file"].contains(&kind.as_str());
     column.allows_null = column.empty_is_null && !column.is_required && kind != "autodate";
     column.readings = match kind.as_str() {
         _ if is_list => vec![Reading::List],
@@ -121,7 +123,7 @@ fn apply_field(table: &mut Table, field: &Value, own: &Collection, collections: 
         "number" if field["onlyInt"] == true => column.promised = Some("integer"),
         "select" => column.choices = field["values"].as_array().cloned().unwrap_or_default(),
         "autodate" => column.stamp = Some(if field["onUpdate"] == true { "updated_at" } else { "created_at" }),
-        "file" => table.omissions.push(format!("the files that {name} names, which are in storage/{}/ID/", own.id)),
+        "file" => column.files = Some(files::declared(field, &own.id)),
         "relation" => {
             let target = collections.iter().find(|other| field["collectionId"] == other.id);
             let target = target.map_or_else(|| text(field, "collectionId"), |target| target.name.clone());
