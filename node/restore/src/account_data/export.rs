@@ -3,11 +3,15 @@
 //! Raft groups have no common snapshot, and the export takes no locks. Instead, it reads each service until two passes
 //! in a row return the same rows, with no message in flight between them. Those rows are then the service's state at
 //! one point in time. The replies that are stored under request ids are read between the two passes, so they match it.
+//! The [files of records](super::record_files) match the rows of `db`, although `space` is read later.
 
 use super::folder::{self, Exported, Manifest, Writer, at};
+use super::installations::Installations;
 use super::page_tokens::PageTokens;
+use super::reading::Reading;
+use super::record_files::{DB, RecordFiles, SPACE};
 use super::suspension::request_to_suspend;
-use super::{indexes, installations};
+use super::{abridged, indexes, installations};
 use actors::system::account_data::{ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, Portable, StoredRequest};
 use actors::system::parked::ParkedRequest;
 use actors::system::tables::JobsRequest;
@@ -19,17 +23,13 @@ use node_command::output::Format;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::WhoamiRequest;
 use node_server::accounts::restores::api::RestoresRequest;
-use sdk::runtime::account_key::AccountKey;
 use service_package::IN_PACKAGES;
-use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::collections::BTreeSet;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use wire::endpoint::{decode, encode};
 
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
-const SECOND_NS: i64 = 1_000_000_000;
 
 #[derive(clap::Args)]
 pub struct Export {
@@ -47,9 +47,9 @@ pub struct Export {
     /// Export this service even if its rows keep changing and may be inconsistent; may be repeated
     #[arg(long, value_name = "SERVICE")]
     allow_changes: Vec<String>,
-    /// Whether to export the rows of indexes too.
+    /// Whether to export every row, including those of indexes. The account must not change meanwhile.
     #[arg(skip)]
-    copies_indexes: bool,
+    is_exact: bool,
 }
 
 pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Result<(), Failure> {
@@ -62,7 +62,7 @@ pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Res
         // cannot be imported.
         let _ = std::fs::remove_dir_all(&asked.dir);
     }
-    super::show(&asked.account, &written?, format)
+    super::show(&asked.account, &written?, &[], format)
 }
 
 async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<Manifest, Failure> {
@@ -114,7 +114,7 @@ pub async fn export_quiet(client: &Client, account: &str, dir: &Path) -> Result<
         suspend: false,
         wait: 30,
         allow_changes: vec![],
-        copies_indexes: true,
+        is_exact: true,
     };
     // Also ask the node which services hold data. If this binary lacks one of them, the export then fails instead of
     // silently leaving out that service's rows.
@@ -133,9 +133,15 @@ async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<
             Some(any) => read_replies(client, &account, any, |_| Ok(())).await?,
             None => BTreeSet::new(),
         };
-        for name in services.iter().filter(|name| id.is_empty() || is_inside(name)) {
-            let shown = installations::qualified(&installed, id, name);
-            exported.extend(service(client, asked, id, name.clone(), &shown, &with_replies).await?);
+        let owner = Owner { client, asked, installed: &installed, id, with_replies };
+        let names = Vec::from_iter(services.iter().map(String::as_str).filter(|name| id.is_empty() || is_inside(name)));
+        let has_files = !asked.is_exact && names.contains(&DB) && names.contains(&SPACE);
+        for name in names {
+            match name {
+                DB if has_files => exported.extend(owner.records_with_files().await?),
+                SPACE if has_files => {}
+                _ => exported.extend(owner.service(name, &|_| true).await?.0),
+            }
         }
     }
     if installations::list(client, &asked.account).await? != installed {
@@ -206,56 +212,112 @@ async fn wait_for_own_jobs(client: &Client, account: String, service: &str, give
     }
 }
 
-/// Exports one service of the account or of an installation, which the user knows as `shown`. Returns `None` if it has
-/// no data. `with_replies` names the services that store replies.
-async fn service(
-    client: &Client,
-    asked: &Export,
-    installation: &str,
-    service: String,
-    shown: &str,
-    with_replies: &BTreeSet<String>,
-) -> Result<Option<Exported>, Failure> {
-    let dir = folder::of_service(&asked.dir, installation, &service)?;
-    let account = installations::account(&asked.account, installation);
-    let without_tables = if asked.copies_indexes { vec![] } else { indexes::derived_tables(client, &service).await? };
-    let lacks_indexes = !without_tables.is_empty();
-    let request =
-        ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new(), without_tables };
-    let give_up = Instant::now() + Duration::from_secs(asked.wait.into());
-    let mut before = read(client, request.clone(), None).await?;
-    if before.rows == 0 && !before.under_way && !with_replies.contains(&service) {
-        return Ok(None);
+/// Returns whether to export the rows of an entity.
+type Keeps<'a> = &'a dyn Fn(&str) -> bool;
+
+/// The account or one of its installations.
+struct Owner<'a> {
+    client: &'a Client,
+    asked: &'a Export,
+    installed: &'a Installations,
+    /// The id of the installation, which is empty for the account.
+    id: &'a str,
+    /// The services that store replies.
+    with_replies: BTreeSet<String>,
+}
+
+impl Owner<'_> {
+    /// Returns the name by which the user knows a service.
+    fn shown(&self, service: &str) -> String {
+        installations::qualified(self.installed, self.id, service)
     }
-    loop {
-        let mut writer = Writer::create(&dir).map_err(at(&dir))?;
-        read_replies(client, &account, &service, |row| writer.push(row).map_err(at(&dir))).await?;
-        let reading = read(client, request.clone(), Some((&mut writer, &dir))).await?;
-        let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
-        if consistent || (is_late && asked.allow_changes.iter().any(|allowed| allowed == shown)) {
-            let (rows, key) = (reading.rows, reading.key());
-            let (sha256, key_sha256) = (writer.finish().map_err(at(&dir))?, folder::sha256(&key.0));
-            return Ok(Some(Exported {
-                service,
-                installation: installation.into(),
-                rows,
-                sha256,
-                is_compressed: true,
-                lacks_indexes,
-                consistent,
-                key,
-                key_sha256,
-            }));
+
+    fn may_change(&self, service: &str) -> bool {
+        self.asked.allow_changes.contains(&self.shown(service))
+    }
+
+    fn deadline(&self) -> Instant {
+        Instant::now() + Duration::from_secs(self.asked.wait.into())
+    }
+
+    fn keeps_changing(&self, what: &str, service: &str) -> Failure {
+        let first = if self.asked.suspend { "" } else { "add --suspend, " };
+        Failure::Run(format!("{what}: {first}raise --wait, or add --allow-changes {}", self.shown(service)))
+    }
+
+    /// Exports `db`, and then `space` with exactly the files that those databases know.
+    async fn records_with_files(&self) -> Result<Vec<Exported>, Failure> {
+        let (give_up, mut missed_before) = (self.deadline(), BTreeSet::new());
+        loop {
+            let (db, files) = self.service(DB, &|_| true).await?;
+            let (mut space, objects) = self.service(SPACE, &|entity| files.keeps(entity)).await?;
+            let missing = files.missing_in(&objects);
+            // A database forgets a file before its object goes, so one that is missing twice is lost in the cluster.
+            let has_raced = !missing.is_subset(&missed_before);
+            let is_late = Instant::now() >= give_up;
+            if !has_raced || (is_late && self.may_change(SPACE)) {
+                if !missing.is_empty() {
+                    let (db, ids) = (self.shown(DB), abridged(&Vec::from_iter(missing)));
+                    output::remark(&format!("warning: the export lacks these files of the records in {db}: {ids}"));
+                }
+                space.iter_mut().for_each(|space| space.consistent &= !has_raced);
+                return Ok(db.into_iter().chain(space).collect());
+            }
+            if is_late && !missed_before.is_empty() {
+                return Err(self.keeps_changing("files of records keep being deleted during the export", SPACE));
+            }
+            for of in db.iter().chain(&space) {
+                let dir = folder::of_service(&self.asked.dir, self.id, &of.service)?;
+                std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
+            }
+            missed_before = missing;
         }
-        if is_late {
-            let first = if asked.suspend { "" } else { "add --suspend, " };
-            let advice = format!("{first}raise --wait, or add --allow-changes {shown}");
-            return Err(Failure::Run(format!("the account's rows in {shown} keep changing: {advice}")));
+    }
+
+    /// Exports one service, unless it has no data. It also returns the files of records that the exported rows describe.
+    async fn service(&self, service: &str, keeps: Keeps<'_>) -> Result<(Option<Exported>, RecordFiles), Failure> {
+        let Owner { client, asked, id, .. } = *self;
+        let (dir, account) = (folder::of_service(&asked.dir, id, service)?, installations::account(&asked.account, id));
+        let without_tables = if asked.is_exact { vec![] } else { indexes::derived_tables(client, service).await? };
+        let lacks_indexes = !without_tables.is_empty();
+        let request =
+            ExportRequest { account: account.clone(), service: service.into(), cursor: String::new(), without_tables };
+        let give_up = self.deadline();
+        let mut before = read(client, request.clone(), keeps, None).await?;
+        if before.rows == 0 && !before.under_way && !self.with_replies.contains(service) {
+            return Ok((None, before.files));
         }
-        std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
-        before = reading;
-        // tidy: sleep because nothing signals that an account has stopped changing
-        tokio::time::sleep(LOOK_AGAIN).await;
+        loop {
+            let mut writer = Writer::create(&dir).map_err(at(&dir))?;
+            let write = |row: Portable| if keeps(&row.entity) { writer.push(row).map_err(at(&dir)) } else { Ok(()) };
+            read_replies(client, &account, service, write).await?;
+            let reading = read(client, request.clone(), keeps, Some((&mut writer, &dir))).await?;
+            let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
+            if consistent || (is_late && self.may_change(service)) {
+                let (rows, key) = (reading.rows, reading.key());
+                let (sha256, key_sha256) = (writer.finish().map_err(at(&dir))?, folder::sha256(&key.0));
+                let exported = Exported {
+                    service: service.into(),
+                    installation: id.into(),
+                    rows,
+                    sha256,
+                    is_compressed: true,
+                    lacks_indexes,
+                    consistent,
+                    key,
+                    key_sha256,
+                };
+                return Ok((Some(exported), reading.files));
+            }
+            if is_late {
+                let what = format!("the account's rows in {} keep changing", self.shown(service));
+                return Err(self.keeps_changing(&what, service));
+            }
+            std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
+            before = reading;
+            // tidy: sleep because nothing signals that an account has stopped changing
+            tokio::time::sleep(LOOK_AGAIN).await;
+        }
     }
 }
 
@@ -282,6 +344,7 @@ pub async fn read_replies(
 async fn read(
     client: &Client,
     mut request: ExportRequest,
+    keeps: Keeps<'_>,
     mut to: Option<(&mut Writer, &Path)>,
 ) -> Result<Reading, Failure> {
     let mut reading = Reading::default();
@@ -290,8 +353,9 @@ async fn read(
         reading.under_way |= page.under_way;
         reading.ended_ns = reading.ended_ns.max(page.now.0);
         *reading.keys.entry(page.key).or_default() += page.rows.len();
-        for row in page.rows {
+        for row in page.rows.into_iter().filter(|row| keeps(&row.entity)) {
             reading.add(&row);
+            reading.files.add(&request.service, &row)?;
             if let Some((writer, dir)) = &mut to {
                 writer.push(row).map_err(at(dir))?;
             }
@@ -300,89 +364,5 @@ async fn read(
             return Ok(reading);
         }
         request.cursor = page.cursor;
-    }
-}
-
-/// A summary of one pass over a service's rows.
-#[derive(Default)]
-struct Reading {
-    rows: u64,
-    /// Sums of the rows' hashes, by the second in which the rows expire, so that expiry does not count as a change.
-    sums: BTreeMap<i64, u64>,
-    ended_ns: i64,
-    /// Whether messages were in flight when the pass began.
-    under_way: bool,
-    /// The number of rows that were exported with each data key (the key that encrypts the account's secrets). The keys
-    /// differ if a group of an imported account was rebuilt empty, until an audit has unified them.
-    keys: BTreeMap<wire::Bytes, usize>,
-}
-
-impl Reading {
-    /// Returns a key that decrypts all rows. It encrypts like the key that most rows came with.
-    fn key(&self) -> wire::Bytes {
-        let mut keys: Vec<_> = self.keys.iter().collect();
-        keys.sort_by_key(|(_, rows)| std::cmp::Reverse(**rows));
-        let used = keys.iter().filter(|(_, rows)| **rows > 0).map(|(key, _)| decode::<AccountKey>(&key.0).ok());
-        let merged = used.collect::<Option<Vec<_>>>().and_then(|used| used.into_iter().reduce(AccountKey::merge));
-        // A key that this binary cannot decode is passed on as it is.
-        let first = || keys.first().map(|(key, _)| wire::Bytes::clone(key)).unwrap_or_default();
-        merged.and_then(|key| encode(&key).ok()).map_or_else(first, wire::Bytes)
-    }
-
-    fn add(&mut self, row: &Portable) {
-        let mut hash = DefaultHasher::new();
-        // A shared row's content is not hashed. It is independent of other rows, and anyone can change it, for example
-        // by visiting a short link.
-        (&row.table, &row.entity, &row.key, row.due_ns, (!row.shared).then_some(&row.content)).hash(&mut hash);
-        let expires = row.due_ns != 0 && row.table != sdk::runtime::TIMERS;
-        let sum = self.sums.entry(if expires { row.due_ns / SECOND_NS } else { i64::MAX }).or_default();
-        *sum = sum.wrapping_add(hash.finish());
-        self.rows += 1;
-    }
-
-    fn confirms(&self, before: &Reading) -> bool {
-        let live = self.ended_ns / SECOND_NS + 1..;
-        !self.under_way && self.sums.range(live.clone()).eq(before.sums.range(live))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Builds a pass that ended at second 10. Each row is given as its table, the second when it is due, and its
-    /// content.
-    fn reading(rows: &[(&str, i64, u8)]) -> Reading {
-        let mut reading = Reading { ended_ns: 10 * SECOND_NS, ..Default::default() };
-        for (table, due, content) in rows {
-            let (table, content) = (table.to_string(), wire::Bytes(vec![*content]));
-            reading.add(&Portable { table, due_ns: due * SECOND_NS, content, ..Default::default() });
-        }
-        reading
-    }
-
-    #[test]
-    fn the_key_of_a_group_that_was_rebuilt_empty_is_not_exported() {
-        let [imported, derived] = [1, 2].map(|byte| wire::Bytes(vec![byte]));
-        let reading = Reading { keys: [(imported.clone(), 30), (derived, 0)].into(), ..Default::default() };
-        assert_eq!(reading.key(), imported);
-    }
-
-    #[test]
-    fn every_key_that_rows_came_with_is_exported() {
-        let keys = [1_u8, 2].map(|byte| wire::Bytes(encode(&([byte; 32], [byte; 4], "shop")).unwrap()));
-        let reading = Reading { keys: keys.clone().into_iter().zip([30, 1]).collect(), ..Default::default() };
-        let parts = decode::<AccountKey>(&reading.key().0).unwrap().parts();
-        assert_eq!(parts.iter().map(|key| wire::Bytes(encode(key).unwrap())).collect::<Vec<_>>(), keys);
-    }
-
-    #[test]
-    fn two_export_passes_match_only_if_nothing_changed_except_that_rows_expired() {
-        let last = || reading(&[("a", 0, 1)]);
-        assert!(last().confirms(&reading(&[("a", 0, 1), ("b", 9, 1)])));
-        assert!(!last().confirms(&reading(&[("a", 0, 2)])), "a row changed");
-        assert!(!last().confirms(&reading(&[("a", 0, 1), ("b", 11, 1)])), "an unexpired row was deleted");
-        assert!(!last().confirms(&reading(&[("a", 0, 1), ("~timers", 9, 1)])), "a timer fired");
-        assert!(!Reading { under_way: true, ..last() }.confirms(&last()));
     }
 }

@@ -7,6 +7,7 @@
 //! An import works like a restore. Its timers stay paused, and if it replaces the account's own data, it keeps what has
 //! [happened since](super::present) the export.
 
+use super::carry_over::{self, Undone};
 use super::folder::Manifest;
 use super::notes::Notes;
 use super::pass::Pass;
@@ -22,6 +23,7 @@ use node_command::output::Format;
 use node_server::accounts::api as accounts;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest, RestoresRequest};
 use std::path::PathBuf;
+use wire::Rfc3339;
 
 #[derive(clap::Args)]
 pub struct Import {
@@ -55,6 +57,7 @@ struct Written {
     /// The names that belong to other accounts, each after its service.
     taken: Vec<(String, String)>,
     has_paused_timers: bool,
+    undone: Vec<Undone>,
     /// The lines for the operator.
     lines: Vec<String>,
 }
@@ -75,11 +78,12 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
         }
     }
     let lock = Lock::take(client, account, "").await?;
-    lock.hold(write(&lock, asked, manifest)).await?;
-    super::show(account, manifest, format)
+    let undone = lock.hold(write(&lock, asked, manifest)).await?;
+    super::show(account, manifest, &undone, format)
 }
 
-async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), Failure> {
+/// Returns the erasures that the import has undone.
+async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<Vec<Undone>, Failure> {
     let account = &lock.account;
     asked.refuse_data(lock).await?;
     asked.refuse_unknown_age(lock, manifest).await?;
@@ -97,9 +101,13 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         }
         replace(asked, check).await
     };
-    let Written { taken, has_paused_timers, lines } = written.await.inspect_err(|_| {
+    let Written { taken, has_paused_timers, undone, lines } = written.await.inspect_err(|_| {
         output::remark(&format!("the import is incomplete; run it again with {}", record.flags_to_repeat()));
     })?;
+    // The summary is deleted next, so a repeated command must make a new one from the data that is now complete.
+    let record = record.erased(false);
+    lock.call(record.clone()).await?;
+    carry_over::describe(&undone, account).iter().for_each(|line| output::remark(line));
     finish(lock, record.paused(has_paused_timers)).await?;
     for (service, name) in taken {
         output::remark(&match service.as_str() {
@@ -115,7 +123,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
             "its timers and queued deliveries stay paused until you run: commons resume --account {account}"
         ));
     }
-    Ok(())
+    Ok(undone)
 }
 
 /// Replaces the data of the suspended account.
@@ -136,8 +144,11 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     asked.refuse_taken(&imported.taken)?;
     let migrated = migration::run(lock, manifest).await?;
     indexes::rebuild(lock, dir, manifest).await?;
+    let mut undone = vec![];
     if let Some(present) = &present {
         present.mark_effects(lock, export).await?;
+        let point = manifest.time.unwrap_or(Rfc3339(0));
+        undone = carry_over::settle_account(lock, Some(&present.databases), point).await?;
     }
     let addresses = addresses::bind(lock, |service| manifest.has_rows(service), false, &[]).await?;
     let mut lines: Vec<String> = addresses.iter().map(ToString::to_string).collect();
@@ -146,7 +157,7 @@ async fn replace(asked: &Import, check: Pass<'_>) -> Result<Written, Failure> {
     }
     lines.extend(ended.settle_users(lock, asked.revive_users).await?);
     lines.extend(migrated.findings);
-    Ok(Written { taken: imported.taken, has_paused_timers: imported.timers + migrated.timers > 0, lines })
+    Ok(Written { taken: imported.taken, has_paused_timers: imported.timers + migrated.timers > 0, undone, lines })
 }
 
 /// Records that the import is unfinished, and suspends the account.

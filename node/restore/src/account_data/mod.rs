@@ -3,6 +3,7 @@
 
 pub mod addresses;
 pub mod calls;
+pub mod carry_over;
 mod export;
 mod folder;
 mod import;
@@ -15,6 +16,8 @@ pub mod page_tokens;
 pub mod pages;
 mod pass;
 pub mod present;
+mod reading;
+mod record_files;
 pub mod source;
 pub mod suspension;
 
@@ -24,6 +27,7 @@ pub use import::{Import, import};
 pub use lock::Lock;
 pub use pass::{Pass, batches, send};
 
+use carry_over::Undone;
 use client::Client;
 use folder::Manifest;
 use node_command::connect::ConnectArgs;
@@ -78,12 +82,16 @@ pub async fn wait_for_erasures(lock: &Lock) -> Result<(), Failure> {
 }
 
 /// Prints what was exported or imported, without the keys.
-fn show(account: &str, manifest: &Manifest, format: Format) -> Result<(), Failure> {
+fn show(account: &str, manifest: &Manifest, undone: &[Undone], format: Format) -> Result<(), Failure> {
     let line = |of: &folder::Exported| {
         let service = installations::qualified(&manifest.installations, &of.installation, &of.service);
         json!({ "service": service, "rows": of.rows, "consistent": of.consistent })
     };
     let services: Vec<_> = manifest.services.iter().filter(|of| of.rows > 0).map(line).collect();
     let told = json!({ "account": account, "services": services });
-    output::show(format, &told, table::show)
+    let mut whole = told.clone();
+    if !undone.is_empty() {
+        whole["undone_erasures"] = json!(undone);
+    }
+    output::show(format, &whole, |_| table::show(&told))
 }

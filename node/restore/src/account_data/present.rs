@@ -1,6 +1,7 @@
 //! Runs the services' [hooks](sdk::restore), which tell what has happened since the restore point and must not be undone.
 
 use super::calls::concurrently;
+use super::carry_over::{self, LaterStates};
 use super::source::Source;
 use super::{Lock, abridged, installations, sha256};
 use actors::system::account_data::Portable;
@@ -21,6 +22,8 @@ type Summaries = BTreeMap<String, Value>;
 #[derive(Serialize, Deserialize)]
 pub struct Present {
     pub access: Access,
+    #[serde(default)]
+    pub databases: LaterStates,
     /// The effects by the name of their hook and the id of their installation. The account's own have the empty id.
     #[serde(flatten)]
     effects: BTreeMap<String, BTreeMap<String, Summaries>>,
@@ -63,7 +66,9 @@ impl Ended {
 
 impl Present {
     pub async fn read(client: &Client, account: &str) -> Result<Present, Failure> {
-        let mut present = Present { access: read_access(client, account).await?, effects: BTreeMap::new() };
+        let access = read_access(client, account).await?;
+        let databases = carry_over::read_account(client, account).await?;
+        let mut present = Present { access, databases, effects: BTreeMap::new() };
         for id in installations::ids(&installations::list(client, account).await?) {
             for (service, hook) in effects_hooks() {
                 let summaries = summarise(Source::Node { client, account }, id, service, hook).await?;

@@ -2,6 +2,7 @@
 
 use super::{Backup, Report, Restorer};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
+use crate::account_data::carry_over::{self, LOST_STATE};
 use crate::account_data::notes::Notes;
 use crate::account_data::page_tokens::PageTokens;
 use crate::account_data::present::{Ended, Present};
@@ -90,9 +91,11 @@ async fn finish_copied(restorer: &Restorer<'_>, earlier: &RecordRestoreRequest) 
     let lock = restorer.lock;
     let stored = restorer.live.call(StoredRequest { account: lock.account.clone() }).await?.services;
     let addresses = addresses::bind(lock, |name| stored.iter().any(|usage| usage.service == name), false, &[]).await?;
+    let undone = carry_over::settle_account(lock, None, earlier.point).await?;
     Notes::conclude(lock, earlier).await?;
     put_into_service(lock, earlier.suspends).await?;
-    Ok(with_advice(Report { addresses, ..restorer.finish_earlier(earlier, &lock.account).await? }, earlier))
+    let report = Report { addresses, ..restorer.finish_earlier(earlier, &lock.account).await? };
+    Ok(with_advice(report.with_undone(undone), earlier))
 }
 
 /// Replaces the data of the suspended account. `owner` has the public addresses of the account in the backup.
@@ -117,8 +120,10 @@ async fn write(
     };
     lock.call(EraseRequest { account: name.into() }).await?;
     let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
+    let mut undone = vec![];
     if let Some(present) = &present {
         present.mark_effects(lock, rows).await?;
+        undone = carry_over::settle_account(lock, Some(&present.databases), backup.point).await?;
     }
 
     // A domain was verified for one account of one cluster, so neither a copy nor a namesake elsewhere gets it.
@@ -156,11 +161,14 @@ async fn write(
                 .into(),
         );
     }
+    if present.is_none() && manifest.has_rows("db") {
+        report.lines.push(format!("The later state of its databases is gone, so {LOST_STATE}"));
+    }
     if manifest.has_rows("app") {
         let tokens = PageTokens::read(&backup.client, source).await?.of_cluster(&backup.cluster);
         report.lines.extend(pages::redirect(lock, source, Some(&tokens)).await?);
     }
-    Ok(Report { addresses, revived_users: Vec::from_iter(ended.users), ..report })
+    Ok(Report { addresses, revived_users: Vec::from_iter(ended.users), ..report.with_undone(undone) })
 }
 
 /// Returns the account of this cluster that has the public addresses of the account in the backup. If that was deleted

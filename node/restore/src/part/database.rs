@@ -1,10 +1,12 @@
-//! Restores one database of `db`. A database is a single entity, whose stored rows are copied unchanged.
+//! Restores one database of `db`. A database is a single entity, whose stored rows are copied unchanged. The
+//! [files of its records](record_files) get a new folder.
 //!
-//! `db` refuses all calls to the database from the moment at which it is emptied until the last row has arrived.
+//! `db` refuses all calls to the database from the moment at which it is emptied until the last file has arrived.
 
 use super::table::{check_copy, copy_rows, described, missing, normalized};
-use super::{Backup, Report, Restorer, found, orphans, replies, step, text};
+use super::{Backup, Report, Restorer, found, orphans, record_files, replies, step, text};
 use crate::account_data::calls::{items, read_rows, value_of};
+use crate::account_data::carry_over::{Database, LOST_STATE};
 use actors::system::account_data::Portable;
 use node_command::failure::Failure;
 use node_command::output;
@@ -16,7 +18,9 @@ const MIGRATIONS: &str = "commons-project/migrations/";
 
 pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Failure> {
     let (account, name, replace) = (restorer.account, restorer.name(source), restorer.asked.replace);
-    let (_, normal) = (normalized(source)?, normalized(name)?);
+    let (original, normal) = (normalized(source)?, normalized(name)?);
+    let target = Database { client: &restorer.live, account: &restorer.lock.account, name: &normal };
+    let installation = restorer.asked.installation.as_ref();
     let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
     let owner = restorer.owner();
     restorer.need_account().await?;
@@ -26,7 +30,8 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     };
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && exists) {
         let orphans = orphans::find(restorer, name, earlier.point).await?;
-        return Ok(orphans.add_to(restorer.finish_earlier(earlier, name).await?));
+        let undone = target.undone(installation, earlier.point, &BTreeSet::new()).await?;
+        return Ok(orphans.add_to(restorer.finish_earlier(earlier, name).await?).with_undone(undone));
     }
     if exists && !replace {
         let advice = "choose another name with --as, or add --replace to drop it";
@@ -46,12 +51,17 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let schema = step(&backup.client, &backup.source, "db.DescribeDatabase", json!({ "database": source })).await?;
     let replaced = live("db.DescribeDatabase", json!({ "database": name })).await;
     let is_same = replaced.is_ok_and(|replaced| ["tables", "lookups"].iter().all(|key| replaced[key] == schema[key]));
+    let in_backup = Database { client: &backup.client, account: &backup.source, name: source };
+    let included = in_backup.erasures(backup.point).await?;
+    // An installation that was erased and installed again has another database of that name.
+    let is_same_owner = backup.source == restorer.lock.account;
+    let later = if is_same_owner { Database { name: source, ..target }.later().await? } else { None };
 
     let warning = format!("database {name} may refuse all calls");
     let mut writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
     let mut begin = json!({ "database": name, "replace": replace });
     // Only the database's own past tells a push which migrations the restore has undone.
-    if normalized(source)? == normal && backup.source == restorer.lock.account {
+    if original == normal && is_same_owner {
         begin["point"] = json!(backup.point);
     }
     let begun = match live("db.BeginDatabaseRestore", begin).await {
@@ -65,16 +75,30 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     items(&begun["warnings"]).iter().for_each(|warning| output::remark(&format!("warning: {}", text(warning))));
     let (from, to) = (text(&located["entity"]), text(&begun["entity"]));
     let copied = copy_rows(restorer, &backup, |entity| (entity == from).then(|| to.to_string())).await?;
+    if let Some(later) = &later {
+        later.write(restorer.lock, name, backup.point).await?;
+    }
+    let files = record_files::copy(restorer, &backup, text(&located["files"]), text(&begun["files"])).await?;
     let restored = |reply: Portable| (reply.entity == from).then(|| Portable { entity: to.into(), ..reply });
     replies::replace(restorer, &backup, |reply| reply.entity == to, restored).await?;
     replies::undo_invocations(restorer, &backup, to).await?;
     writing.advance(|record| record.copied(true)).await?;
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
-    writing.set_state(&format!("database {name} is restored, but its records without users are not listed yet"));
+    writing.set_state(&format!(
+        "database {name} is restored, but the records that you may have to erase are not listed yet"
+    ));
     let orphans = orphans::find(restorer, name, backup.point).await?;
+    let undone = target.undone(installation, backup.point, &included).await?;
     writing.finish(false).await?;
-    let report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
-    let mut report = orphans.add_to(report);
+    let mut report = backup.report(account, name, &described("database", source, name, &owner));
+    (report.copied, report.record_files) = (copied, Some(files));
+    if files > 0 {
+        report.lines.push(format!("files of records copied: {files}"));
+    }
+    let mut report = orphans.add_to(report).with_undone(undone);
+    if later.is_none() {
+        report.lines.push(format!("Database {source} has been dropped since, so {LOST_STATE}"));
+    }
     if (exists || is_incomplete) && !is_same {
         let effect = "The schema and its rules are those of that point, so newer code may misread the records";
         report.lines.push(format!("{effect}. Push the project, or set the current schema again."));

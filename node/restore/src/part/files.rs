@@ -8,7 +8,7 @@ use sdk::blob::PIECE_BYTES;
 use serde_json::{Value, json};
 
 /// How many files are copied at the same time.
-const CONCURRENCY: usize = 8;
+pub const CONCURRENCY: usize = 8;
 
 enum Outcome {
     Copied,
@@ -18,6 +18,11 @@ enum Outcome {
 
 pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Failure> {
     let (account, given) = (restorer.account, restorer.name(prefix));
+    // `space` would take such names for those of the files of records.
+    if given.starts_with('/') {
+        let advice = "restore the files of records with --database";
+        return Err(Failure::Usage(format!("{given:?}: the name of a file cannot begin with a slash; {advice}")));
+    }
     // If the original prefix is a folder (it ends in a slash), the new prefix must be a folder too.
     let slash = if prefix.ends_with('/') && !given.ends_with('/') { "/" } else { "" };
     let new_prefix: &str = &format!("{given}{slash}");
@@ -71,33 +76,55 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
 }
 
 async fn copy(restorer: &Restorer<'_>, backup: &Backup, source: String, name: String) -> Result<Outcome, Failure> {
-    match write(restorer, backup, &source, &name).await {
+    match try_copy(restorer, backup, &source, &name).await {
         Ok(outcome) => Ok(outcome),
         Err(client::Error::Answered(error)) if error.reason == "already_exists" => Ok(Outcome::Exists),
         Err(why) => Err(Failure::Run(format!("cannot restore the file {name:?}: {why}"))),
     }
 }
 
-async fn write(restorer: &Restorer<'_>, backup: &Backup, source: &str, name: &str) -> Result<Outcome, client::Error> {
-    let read = async |endpoint, request| found(step(&backup.client, &backup.source, endpoint, request).await);
-    let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
-    let Some(head) = read("space.Head", json!({ "name": source })).await? else { return Ok(Outcome::Expired) };
+async fn try_copy(
+    restorer: &Restorer<'_>,
+    backup: &Backup,
+    source: &str,
+    name: &str,
+) -> Result<Outcome, client::Error> {
+    let head = step(&backup.client, &backup.source, "space.Head", json!({ "name": source })).await;
+    let Some(head) = found(head)? else { return Ok(Outcome::Expired) };
     let file = &head["object"];
-    let size = file["size"].as_u64().or_else(|| text(&file["size"]).parse().ok());
-    let size = size.ok_or_else(|| client::Error::Unreadable(format!("invalid file size {}", file["size"])))?;
     let terms = json!({
-        "visibility": file["visibility"], "content_type": file["content_type"], "metadata": file["metadata"],
-        "ttl": file["ttl"], "replaces": restorer.asked.replace,
+        "visibility": file["visibility"], "metadata": file["metadata"], "ttl": file["ttl"],
+        "replaces": restorer.asked.replace,
     });
-    let begun = live("space.Begin", json!({ "name": name, "terms": terms, "last": size == 0 })).await?;
-    for at in (0..size).step_by(PIECE_BYTES) {
+    Ok(if write(restorer, backup, source, name, terms).await? { Outcome::Copied } else { Outcome::Expired })
+}
+
+/// Writes the content and the media type of the backup's object `source` to the object `name`, with the other options in
+/// `terms`. Returns false if the backup's object is gone.
+pub async fn write(
+    restorer: &Restorer<'_>,
+    backup: &Backup,
+    source: &str,
+    name: &str,
+    mut terms: Value,
+) -> Result<bool, client::Error> {
+    let read = async |at: u64| {
+        found(step(&backup.client, &backup.source, "space.Piece", json!({ "name": source, "at": at })).await)
+    };
+    let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
+    let Some(mut first) = read(0).await? else { return Ok(false) };
+    let size = first["size"].as_u64().or_else(|| text(&first["size"]).parse().ok());
+    let size = size.ok_or_else(|| client::Error::Unreadable(format!("invalid file size {}", first["size"])))?;
+    let is_last = |at: u64| at + PIECE_BYTES as u64 >= size;
+    terms["content_type"] = first["content_type"].take();
+    let begin = json!({ "name": name, "terms": terms, "content": first["content"].take(), "last": is_last(0) });
+    let begun = live("space.Begin", begin).await?;
+    for at in (0..size).step_by(PIECE_BYTES).skip(1) {
         // `space` discards the pieces of a write that is never completed.
-        let Some(mut piece) = read("space.Piece", json!({ "name": source, "at": at })).await? else {
-            return Ok(Outcome::Expired);
-        };
-        let (content, last): (Value, _) = (piece["content"].take(), at + PIECE_BYTES as u64 >= size);
-        let part = json!({ "name": name, "etag": begun["etag"], "at": at, "content": content, "last": last });
-        live("space.Part", part).await?;
+        let Some(mut piece) = read(at).await? else { return Ok(false) };
+        let (etag, content) = (&begun["etag"], piece["content"].take());
+        live("space.Part", json!({ "name": name, "etag": etag, "at": at, "content": content, "last": is_last(at) }))
+            .await?;
     }
-    Ok(Outcome::Copied)
+    Ok(true)
 }

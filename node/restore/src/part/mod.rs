@@ -10,6 +10,7 @@ mod database;
 mod files;
 mod orphans;
 mod pieces;
+mod record_files;
 mod replies;
 mod table;
 
@@ -18,6 +19,7 @@ use super::scratch::{Scratch, until_signal};
 use super::time::point;
 use crate::account_data::addresses::Address;
 use crate::account_data::calls::{find_account, found, step, text};
+use crate::account_data::carry_over::{self, Undone};
 use crate::account_data::{self, Lock, installations, sha256};
 use crate::upgrade_report;
 use actors::env::{Env, SystemEnv};
@@ -52,7 +54,7 @@ pub struct Part {
     /// Restore only this table of the account, with its indexes, rules and limits
     #[arg(long, value_name = "TABLE", requires = "account", conflicts_with = "data", group = "part", value_parser = NonEmptyStringValueParser::new())]
     table: Option<String>,
-    /// Restore only this database of the account, with its schema and all its tables
+    /// Restore only this database of the account, with its schema, its tables and the files of their records
     #[arg(long, value_name = "DATABASE", requires = "account", conflicts_with = "data", group = "part", value_parser = NonEmptyStringValueParser::new())]
     database: Option<String>,
     /// Restore only the account's files in `space` whose names start with this prefix
@@ -92,6 +94,9 @@ struct Report {
     point: String,
     /// The number of stored rows that were copied, or of files.
     copied: u64,
+    /// The number of files that were copied with the records of a database.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    record_files: Option<u64>,
     /// The number of timers that are paused.
     paused: u64,
     /// The number of files or shared items that were left out because their names are in use.
@@ -102,6 +107,8 @@ struct Report {
     addresses: Vec<Address>,
     /// The ids of the restored users who were deleted or suspended since the point.
     revived_users: Vec<String>,
+    /// The records that were erased since the point.
+    undone_erasures: Vec<Undone>,
     /// For each table of users in a restored database, the ids that no user has.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     records_without_users: BTreeMap<String, Vec<String>>,
@@ -114,6 +121,13 @@ struct Report {
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
+}
+
+impl Report {
+    fn with_undone(mut self, undone_erasures: Vec<Undone>) -> Report {
+        self.lines.extend(carry_over::describe(&undone_erasures, &self.account));
+        Report { undone_erasures, ..self }
+    }
 }
 
 /// The state that all kinds of restore share.
@@ -258,13 +272,14 @@ impl Restorer<'_> {
         Ok(Report { account: earlier.account.clone(), name: name.into(), point, lines, ..Report::default() })
     }
 
-    fn owned_pieces(&self) -> Owned {
+    fn owned_pieces(&self) -> Result<Owned, Failure> {
         let (account, Part { table, database, files, installation, .. }) = (self.account.into(), self.asked);
-        match files.clone() {
+        let folders = database.as_deref().map(table::normalized).transpose()?.map(|name| format!("/{name}/"));
+        Ok(match files.clone().or(folders) {
             Some(prefix) => Owned::Files { account, in_installation: installation.is_some(), prefix },
-            None if table.is_some() || database.is_some() => Owned::Nothing,
+            None if table.is_some() => Owned::Nothing,
             None => Owned::Account(account),
-        }
+        })
     }
 
     /// Restores the backup to a scratch node. With `continues`, it takes the point of that interrupted restore, because
@@ -276,7 +291,7 @@ impl Restorer<'_> {
     ) -> Result<Backup, Failure> {
         let mut scratch = Scratch::create(self.asked.scratch.as_deref())?;
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
-        let changes = Changes { keeps: Some(self.owned_pieces().filter()), ..Changes::default() };
+        let changes = Changes { keeps: Some(self.owned_pieces()?.filter()), ..Changes::default() };
         let restored = fixed.as_ref().unwrap_or(self.origin).restore_with(&scratch.data(), changes).await?;
         let (point_ns, cluster) = (restored.point_ns, restored.manifest.cluster);
         let (mut counts, lapsed) = (BTreeMap::<(String, String), u64>::new(), point_ns + 1..=SystemEnv.wall_ns());

@@ -40,7 +40,7 @@ impl Orphans {
     pub(super) fn add_to(self, mut report: Report) -> Report {
         for (table, ids) in &self.without_users {
             report.lines.push(format!(
-                "These records of {table} have no user, and stay until you delete them with db.Delete: {}",
+                "These records of {table} have no user, and stay until you erase them with db.Erase: {}",
                 abridged(ids)
             ));
         }

@@ -14,10 +14,10 @@ const TABLE: &str = "pieces";
 
 /// The pieces that the target of a restore owns.
 pub enum Owned {
-    /// A table or a database has none. The files of its records belong to `space`.
+    /// A table has none, because only the tables of a database have files.
     Nothing,
-    /// The files of `space` whose names have a prefix. The id of an installation is known only once the backup can be
-    /// read, so `in_installation` stands for all installations of the account.
+    /// The files of `space` whose names have a prefix, which for a database is `/DATABASE/`. The id of an installation
+    /// is known only once the backup can be read, so `in_installation` stands for all installations of the account.
     Files { account: String, in_installation: bool, prefix: String },
     /// Those of an account and its installations, in all services.
     Account(String),

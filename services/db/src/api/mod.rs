@@ -124,7 +124,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
     [Grantable, RestoreStep]
     Query DescribeDatabase(DescribeDatabaseRequest) -> DescribeDatabaseResponse, key(of_database, "database");
-    [Grantable]
+    [Grantable, RestoreStep]
     Gather ListDatabases(ListDatabasesRequest) -> ListDatabasesResponse, page(databases: String, 100..1000);
     [Grantable] Query ExportDatabase(ExportDatabaseRequest) -> ExportDatabaseResponse, key(of_database, "database");
     [Grantable] Query ValidateRecords(ValidateRecordsRequest)
@@ -198,6 +198,10 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     internal frees settles Command ConfirmErasures(ConfirmErasuresRequest) -> Done, key(of_database, "database");
     [RestoreStep] internal Query ListErasures(ListErasuresRequest) -> Erasures, key(of_database, "database");
     internal Query ReadCascades(ReadCascadesRequest) -> Cascades, key(of_table, "table");
+    [RestoreStep] internal Gather ListUnfinishedDatabases(ListUnfinishedDatabasesRequest)
+        -> UnfinishedDatabases, page(databases: String, 100..1000);
+    [RestoreStep] internal Query ListCounters(ListCountersRequest) -> Counters, key(of_database, "database");
+    [RestoreStep] internal Command CarryOver(CarryOverRequest) -> Done, key(of_database, "database");
 
     [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
     internal body(8 << 20) Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");

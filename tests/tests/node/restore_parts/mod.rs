@@ -5,6 +5,7 @@ mod imports;
 mod indexes;
 mod installations;
 mod migrations;
+mod record_files;
 mod room;
 mod teams;
 mod whole;

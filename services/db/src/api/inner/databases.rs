@@ -205,6 +205,7 @@ addressed! {
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
     database: ReadTermsRequest ImportRequest;
     database: CollectFilesRequest PurgeHistoryRequest AwaitErasuresRequest ConfirmErasuresRequest ListErasuresRequest;
+    database: ListCountersRequest CarryOverRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

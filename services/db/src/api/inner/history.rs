@@ -88,8 +88,10 @@ api_types! {
     /// A call of `Erase`.
     pub struct Erasure {
         /// The name of the table, without that of the database.
+        #[schemars(transform = KEY.on())]
         pub table: String,
         /// The id of the record.
+        #[schemars(transform = ID.on())]
         pub id: String,
         /// When it was erased.
         pub at: wire::Rfc3339,

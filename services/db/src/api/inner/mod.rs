@@ -5,6 +5,7 @@
 //!
 //! Commands are stored in messages, timers and idempotency records, so their names and bytes do not change.
 
+mod carry_over;
 mod databases;
 mod files;
 mod history;
@@ -18,6 +19,7 @@ mod terms;
 mod vectors;
 mod watchers;
 
+pub use carry_over::*;
 pub use databases::*;
 pub use files::*;
 pub use history::*;

@@ -1,5 +1,6 @@
 //! The endpoints that describe, list, export, drop and restore databases.
 
+use super::carry_over::KeptErasures;
 use super::conversion::hold::Hold;
 use super::conversion::migrations;
 use super::integrity::tombstones::Replaced;
@@ -115,11 +116,13 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
     // Rows that cannot be read must not prevent the restore that replaces them.
     let replaced = tombstones::before_restore(tx).unwrap_or(Replaced { tombstones: vec![], is_incomplete: true });
     let counters = numbers::before_restore(tx).unwrap_or_else(|_| numbers::Replaced::unreadable());
+    let erasures = KeptErasures::read(tx, req.point);
     files::remove_all(tx)?;
     tx.delete_all()?;
+    erasures.write(tx)?;
     tx.put(&tombstones::REPLACED, &replaced)?;
     tx.put(&numbers::REPLACED, &counters)?;
-    let warnings = replaced.warning().into_iter().chain(counters.warning()).collect();
+    let warnings = replaced.warning().into_iter().chain(counters.warning()).chain(erasures.warning()).collect();
     let files = files::begin_restore(tx)?;
     if let Some(point) = req.point {
         tx.put(&migrations::RESTORING_TO, &point)?;

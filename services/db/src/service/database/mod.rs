@@ -23,10 +23,12 @@
 //! | [`uploads`] | Stores and reads the content of files. |
 //! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
+//! | [`carry_over`] | Gives a restored database the counters and erasures of its later state. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
 pub mod admin;
 pub mod alteration;
+mod carry_over;
 pub mod conversion;
 pub mod deletion;
 pub mod events;
@@ -238,8 +240,11 @@ fn register_history(service: Service) -> Service {
         .command(history::removal::purge)
         .query(erasure::progress)
         .command(erasure::confirm)
-        .query(erasure::list)
+        .query(carry_over::list_erasures)
         .query(erasure::cascades)
+        .gather(carry_over::list_unfinished())
+        .query(carry_over::list_counters)
+        .command(carry_over::carry_over)
         .ignore_in_retries(|apply: &mut inner::ApplyUndeleteRequest| apply.reader.email.clear())
         .user_handler(Audience::Anybody, reads::history::read_as_user)
         .user_handler(Audience::Anybody, undelete::undelete_as_user)

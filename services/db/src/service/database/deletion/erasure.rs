@@ -2,7 +2,7 @@
 //!
 //! Like a user's deletion, it does not wait for a migration, because it depends on no value that is being converted.
 
-use super::cascade::{self, ERASED, ERASING, Eraser};
+use super::cascade::{self, ERASING, Eraser};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::database::events;
@@ -15,8 +15,6 @@ use crate::service::table::part;
 use sdk::prelude::*;
 use service_event::EraseEventsRequest;
 use service_support_common::inner::{as_own, call};
-
-const PAGE: usize = 1000;
 
 pub async fn erase(cx: Cx, erase: EraseRequest) -> Result<EraseResponse> {
     catalog::check_in_database(&erase.table)?;
@@ -36,6 +34,9 @@ pub async fn erase(cx: Cx, erase: EraseRequest) -> Result<EraseResponse> {
 pub fn begin(tx: &mut Tx, BeginErasureRequest { erase }: BeginErasureRequest) -> Result<BegunErasure> {
     let schema = catalog::load_for(tx, &erase.table)?;
     let root = (&*catalog::defined(tx, &schema, &erase.table)?.name, &*erase.id);
+    // The call waits for these timers, which the restore of an account leaves paused until they are set again.
+    collector::wake(tx)?;
+    removal::wake(tx)?;
     if !part::has(&tx.read_section(root.0), root.1)? {
         return cascade::erase_remains(tx, &schema, root, Eraser::Call).map(|()| BegunErasure::default());
     }
@@ -75,15 +76,6 @@ pub fn confirm(tx: &mut Tx, _: ConfirmErasuresRequest) -> Result<Done> {
         }
     }
     Ok(Done {})
-}
-
-pub fn list(view: &View, req: ListErasuresRequest) -> Result<Erasures> {
-    catalog::load(view)?;
-    let after = ERASED.parse_cursor(&req.cursor)?.unwrap_or((req.since.0.saturating_add(1), Default::default()));
-    let found = view.scan(&ERASED).after(&after).take(PAGE)?;
-    let cursor = found.get(PAGE - 1).map(|(last, ())| ERASED.cursor(last)).unwrap_or_default();
-    let erasures = found.into_iter().map(|((at, (table, id)), ())| Erasure { table, id, at: Time(at) }).collect();
-    Ok(Erasures { erasures, cursor })
 }
 
 pub fn cascades(view: &View, req: ReadCascadesRequest) -> Result<Cascades> {

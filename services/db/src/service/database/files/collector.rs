@@ -56,6 +56,14 @@ pub fn run_at(tx: &mut Tx, due: Time) -> Result<()> {
     tx.set_timer(TIMER, due, CollectFilesRequest { database: catalog::name(tx).into() })
 }
 
+/// Sets the timer again if it is overdue.
+pub fn wake(tx: &mut Tx) -> Result<()> {
+    if tx.timer(TIMER)?.is_none_or(|set| set >= tx.now()) {
+        return Ok(());
+    }
+    tx.set_timer(TIMER, tx.now(), CollectFilesRequest { database: catalog::name(tx).into() })
+}
+
 /// Returns whether no file is due.
 pub fn is_idle(rows: &impl Read) -> Result<bool> {
     Ok(rows.scan(&QUEUE).first()?.is_none_or(|((due, _), ())| due > rows.now().0))

@@ -49,6 +49,11 @@ pub fn resume(tx: &mut Tx, schema: &Schema) -> Result<()> {
     for table in &schema.source.with_history {
         trim_after(&mut tx.section(table), TRIM_PAUSE)?;
     }
+    wake(tx)
+}
+
+/// Sets the timer of the purges again, if any is left.
+pub fn wake(tx: &mut Tx) -> Result<()> {
     if is_purging(tx)? { purge_after(tx, STEP_PAUSE) } else { Ok(()) }
 }
 

@@ -31,7 +31,7 @@ const PREVIEWED_FIRST: i64 = 900_000_000;
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct Replaced {
-    counters: Vec<(Sequence, i64)>,
+    pub counters: Vec<(Sequence, i64)>,
     is_incomplete: bool,
 }
 
@@ -43,7 +43,7 @@ impl Replaced {
     pub fn warning(&self) -> Option<String> {
         self.is_incomplete.then(|| {
             let count = self.counters.len();
-            format!("only {count} sequences of numbers keep their counters, so the others can repeat a number")
+            format!("if this restore is interrupted, only {count} sequences of numbers keep their counters")
         })
     }
 }
