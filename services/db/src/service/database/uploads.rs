@@ -55,6 +55,7 @@ pub fn register(service: Service) -> Service {
         .ignore_in_retries(|req: &mut ReserveFileRequest| {
             req.reader = req.reader.take().map(|reader| Reader::default().user(reader.user));
         })
+        .ignore_in_retries(|req: &mut ConfirmFileRequest| (req.content_type, req.size) = Default::default())
         .user_handler(Audience::Anybody, |cx, user, req| store(cx, Some(user), req))
         .user_handler(Audience::Anybody, |cx, user, req| begin(cx, Some(user), req))
         .user_handler(Audience::Anybody, |cx, user, req| finish(cx, Some(user), req))
@@ -69,8 +70,11 @@ async fn store(cx: Cx, user: Option<EndUser>, req: StoreFileRequest) -> Result<S
     let StoreFileRequest { table, field, name, content } = req;
     let upload = BeginUploadRequest { table: table.clone(), field, name, size: content.0.len() as i64 };
     let id = ask_to_reserve(&cx, user.as_ref(), upload).await?.id;
+    let file = match ask_to_locate(&cx, user.as_ref(), &table, "", id.clone()).await {
+        Err(error) if error.is(&NOT_FOUND) => return earlier_reply(&cx, table, id).await,
+        located => located?,
+    };
     // A retry must not replace a picture whose metadata has been removed.
-    let file = ask_to_locate(&cx, user.as_ref(), &table, "", id).await?;
     if !file.is_confirmed {
         call(&cx.under(" content"), WriteRecordFileRequest { name: file.object.clone(), content }).await?;
     }
@@ -84,14 +88,24 @@ async fn begin(cx: Cx, user: Option<EndUser>, req: BeginUploadRequest) -> Result
 }
 
 async fn finish(cx: Cx, user: Option<EndUser>, req: FinishUploadRequest) -> Result<StoreFileResponse> {
-    let file = ask_to_locate(&cx, user.as_ref(), &req.table, "", req.id).await?;
-    complete(&cx, user.is_some(), req.table, file).await
+    match ask_to_locate(&cx, user.as_ref(), &req.table, "", req.id.clone()).await {
+        Err(error) if error.is(&NOT_FOUND) => earlier_reply(&cx, req.table, req.id).await,
+        located => complete(&cx, user.is_some(), req.table, located?).await,
+    }
+}
+
+/// Answers a retry whose file has been used and deleted since, so that the retry of its write finds its own reply too.
+/// A confirmation without a type gets the stored reply of this request id, and otherwise `not_found`.
+async fn earlier_reply(cx: &Cx, table: String, id: String) -> Result<StoreFileResponse> {
+    call(cx, ConfirmFileRequest::default().table(table).id(id)).await
 }
 
 /// Confirms a file whose object should be complete. An end user's picture loses its metadata first.
 async fn complete(cx: &Cx, is_of_end_user: bool, table: String, file: FileLocation) -> Result<StoreFileResponse> {
     let incomplete = || UPLOAD_INCOMPLETE.refuse("the file has not arrived in full: send the rest to its link");
-    let mut object = piece(cx, &file.object, i64::MAX).await?.ok_or_else(incomplete)?;
+    // The number of these reads differs between attempts, and must not shift the request id of the confirmation.
+    let reads = cx.under(" reads");
+    let mut object = piece(&reads, &file.object, i64::MAX).await?.ok_or_else(incomplete)?;
     if is_of_end_user && !file.is_confirmed && object.content_type.starts_with("image/") {
         let unreadable = |error: Error| match error.is_refusal() {
             true => BAD_FILE.because(format!("the picture cannot be read: {}", error.detail)),
@@ -99,7 +113,7 @@ async fn complete(cx: &Cx, is_of_end_user: bool, table: String, file: FileLocati
         };
         let strip = StripRecordFileRequest { name: file.object.clone() };
         call(&cx.under(" metadata"), strip).await.map_err(unreadable)?;
-        object = piece(cx, &file.object, i64::MAX).await?.ok_or_else(incomplete)?;
+        object = piece(&reads, &file.object, i64::MAX).await?.ok_or_else(incomplete)?;
     }
     let Served { content_type, size, .. } = object;
     call(cx, ConfirmFileRequest { table, id: file.id, content_type, size: size as i64 }).await
@@ -222,7 +236,7 @@ fn confirm(
     ConfirmFileRequest { id, content_type, size, .. }: ConfirmFileRequest,
 ) -> Result<StoreFileResponse> {
     let schema = catalog::load(tx)?;
-    let mut file = tx.get_at(&FILES, &id)?.ok_or_else(no_file)?;
+    let mut file = tx.get_at(&FILES, &id)?.filter(|_| !content_type.is_empty()).ok_or_else(no_file)?;
     if let State::Uploading(table, field) = &file.state {
         let declared = file_field(catalog::defined(tx, &schema, table)?, field)?;
         if let Some(problem) = declared.type_problem(&content_type) {
