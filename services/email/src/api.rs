@@ -35,6 +35,8 @@ pub const BAD_ADDRESS: Reason = Reason::bad_request("bad_address");
 pub const SENDER_NOT_ALLOWED: Reason = Reason::forbidden("sender_not_allowed");
 /// A header has a control character, an attachment's type is malformed, or `unsubscribe_url` cannot be used.
 pub const BAD_HEADER: Reason = Reason::bad_request("bad_header");
+/// An attachment is the file of a record, but its `url` is missing, wrong or expired, or the file has been deleted.
+pub const BAD_ATTACHMENT: Reason = Reason::bad_request("bad_attachment");
 /// The bodies have more than 512 KiB together, or more than 8 MiB with the attachments.
 pub const TOO_LARGE: Reason = Reason::too_large("too_large");
 /// The mail looks like spam, and the operator has turned `email.spam_check` on.
@@ -105,7 +107,7 @@ api_types! {
         pub unsubscribe_url: String,
     }
 
-    /// A file in a mail.
+    /// A file in a mail. Give its `name` and `content`, or pass the file of a record that `db` has read with `links`.
     pub struct Attachment {
         /// The file's name.
         #[schemars(transform = Bound::bytes(0, 255).on())]
@@ -116,6 +118,18 @@ api_types! {
         /// The file's content.
         #[schemars(transform = Bound::bytes(0, MAIL_BYTES_MAX).on())]
         pub content: Bytes,
+        /// The signed link of a record's file, which proves that the caller may read it. It is not part of the mail.
+        #[schemars(transform = Bound::bytes(0, 4096).on())]
+        pub url: String,
+        /// The id of a record's file. Only its `url` counts.
+        #[schemars(transform = Bound::bytes(0, 64).on())]
+        pub id: String,
+        /// The media type of a record's file. Only its `url` counts.
+        #[schemars(transform = Bound::bytes(0, 255).on())]
+        pub r#type: String,
+        /// The size of a record's file. Only its `url` counts.
+        #[schemars(transform = Bound::range(0, i64::MAX).on())]
+        pub size: i64,
     }
 
     /// The mail is accepted for delivery.

@@ -109,3 +109,8 @@ fn encoded_words(mut text: &str) -> String {
     }
     words.join("\r\n ")
 }
+
+/// Returns whether a character cannot be part of a header.
+pub fn breaks_line(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
+}

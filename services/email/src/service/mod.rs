@@ -6,6 +6,7 @@ mod class;
 mod log;
 mod mime;
 pub mod provider;
+mod record_files;
 mod screening;
 mod send;
 mod senders;
@@ -71,6 +72,7 @@ pub(super) fn build(fallback: &'static Fallback) -> Service {
             MISSING_FIELD,
             BAD_ADDRESS,
             BAD_HEADER,
+            BAD_ATTACHMENT,
             TOO_LARGE,
             SPAM,
             SENDER_NOT_ALLOWED,

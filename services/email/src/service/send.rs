@@ -5,7 +5,7 @@ use super::class::Class;
 use super::provider::{self, Fallback};
 use super::screening::refuse_spam;
 use super::senders::Senders;
-use super::{address, log, unsubscribe};
+use super::{address, log, mime, record_files, unsubscribe};
 use crate::api::*;
 use lettre::message::header::ContentType;
 use sdk::prelude::*;
@@ -24,8 +24,9 @@ pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendR
     if req.from.trim().is_empty() {
         return Err(MISSING_FIELD.because("Missing from name"));
     }
-    let mail = checked(req)?;
+    let mut mail = checked(req)?;
     unsubscribe::check(&mail)?;
+    let links = record_files::take_links(&mut mail);
     let sender =
         provider::choose(&cx, fallback).and_then(|chosen| Senders::load(&cx, chosen.sender())?.check(&mail.from));
     let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
@@ -33,6 +34,10 @@ pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendR
         Some(record) => record,
         None => {
             sender.clone()?;
+            if !links.is_empty() {
+                record_files::attach(&cx, &mut mail, links).await?;
+                mail = checked(mail)?;
+            }
             refuse_spam(&cx, &mail).await?;
             enqueue(&cx, &id, &mail, Attempts::Several).await?
         }
@@ -99,6 +104,9 @@ fn checked(mut mail: SendRequest) -> Result<SendRequest> {
 }
 
 fn check_attachment(field: &str, file: &mut Attachment) -> Result<()> {
+    if record_files::is_of_record(file) {
+        return record_files::check(field, file);
+    }
     if file.name.trim().is_empty() || file.content.0.is_empty() {
         return Err(MISSING_FIELD.because(format!("{field}: needs a name and content")));
     }
@@ -115,7 +123,7 @@ fn check_attachment(field: &str, file: &mut Attachment) -> Result<()> {
 }
 
 fn one_line(field: &str, text: &str) -> Result<()> {
-    if text.contains(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')) {
+    if text.contains(mime::breaks_line) {
         return Err(BAD_HEADER.because(format!("{field}: must be one line without control characters")));
     }
     Ok(())

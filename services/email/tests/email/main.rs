@@ -2,6 +2,7 @@ mod classes;
 mod delivery;
 mod messages;
 mod recipients;
+mod record_files;
 mod screening;
 
 use futures::future::BoxFuture;
