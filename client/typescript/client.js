@@ -7,13 +7,15 @@ import { plainRequest } from "./requests.js";
 import { serveEndpoints } from "./serve.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
-import { IS_STREAM, Transport } from "./transport.js";
+import { IS_STREAM, Transport, randomKey } from "./transport.js";
+import { sendUploads } from "./uploads.js";
 import { watchActor } from "./watcher.js";
 import { runWorker } from "./worker.js";
 import { workflowRun } from "./workflow.js";
 
 /**
  * @import { CallOptions, Options } from "./transport.js"
+ * @import { Upload } from "./files.js"
  * @import { Fields } from "./positions.js"
  * @typedef {(request?: Fields, options?: CallOptions) => Promise<Fields>} Call
  * @typedef {"read" | "write" | "stream"} Kind
@@ -93,11 +95,13 @@ export class Client {
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
       const options = { ...given, ...this.#auth.caller, isPaid: /(^|\.)ai$/.test(service) };
-      const plain = withBase64((toBase64) => plainRequest(service, name, request, toBase64));
+      /** @type {Upload[]} */
+      const uploads = [];
+      const plain = withBase64((toBase64) => plainRequest(service, name, request, toBase64, uploads));
       request = plain instanceof Promise ? await plain : plain;
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       // For a stream of an installation, this call runs nothing. It also finds a node that works, which opening cannot safely do.
-      const reply = await this.#send(kind, service, name, request, options);
+      const reply = await this.#send(kind, service, name, request, options, uploads);
       if (reply !== IS_STREAM) return reply;
       if (options.idempotencyKey !== undefined) throw new TypeError("idempotencyKey: a stream runs its handler each time it is opened");
       return this.#streams.open(`${service}/${name}`, request ?? {}, options);
@@ -111,8 +115,18 @@ export class Client {
    * @param {string} name
    * @param {Fields | undefined} request
    * @param {CallOptions} options
+   * @param {Upload[]} uploads The files of the request.
    */
-  async #send(kind, service, name, request, options) {
+  async #send(kind, service, name, request, options, uploads) {
+    if (uploads.length) {
+      options = { ...options, idempotencyKey: options.idempotencyKey ?? randomKey() };
+      /** @type {import("./uploads.js").UploadCall} */
+      const call = async (endpoint, body, own) => {
+        const plain = await withBase64((toBase64) => plainRequest(service, endpoint, body, toBase64));
+        return this.#transport.write(`/v1/${service}/${endpoint}`, plain, own);
+      };
+      await sendUploads(this.#transport, call, uploads, options);
+    }
     const reply = await this.#transport[kind](`/v1/${service}/${name}`, request, options);
     if (service === "db") await dbObservers.get(this.#auth)?.(name, request ?? {}, options.signal);
     return reply;
@@ -128,9 +142,9 @@ export class Client {
     if (given?.idempotencyKey) throw new TypeError("idempotencyKey: each attempt of a transaction gets its own");
     const options = { ...given, ...this.auth.caller };
     /** @type {import("./transaction.js").DbCall} */
-    const call = (name, request) => {
-      const plain = plainRequest("db", name, request, () => undefined);
-      return this.#send(name === "Transact" ? "write" : "read", "db", name, plain, options);
+    const call = (name, request, { uploads } = { uploads: [] }) => {
+      const plain = plainRequest("db", name, request, () => undefined, uploads);
+      return this.#send(name === "Transact" ? "write" : "read", "db", name, plain, options, uploads);
     };
     return runTransaction(call, database, callback);
   }

@@ -6,7 +6,7 @@ import { methodName } from "./client.js";
 import { bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "bytes.js", "client.js", "ids.js", "json.js", "positions.js", "requests.js", "serve.js", "sessions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
+const SOURCES = ["actor.js", "auth.js", "bytes.js", "client.js", "files.js", "ids.js", "json.js", "positions.js", "requests.js", "serve.js", "sessions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "uploads.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
 const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "serving.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
@@ -17,6 +17,7 @@ const GENERIC = "<T extends object = { [key: string]: unknown }>";
 /** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
 const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
 for (const name of ["get", "read", "update", "delete", "count", "batch", "aggregate", "watch", "watchPage", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
+for (const name of ["history", "undelete", "erase", "storeFile", "beginUpload", "finishUpload", "readFile"]) TYPED[name] = "ForTable";
 /** The endpoints of `db` whose `fields` may name a table's vector. */
 const RETURN_VECTORS = ["get", "read", "search"];
 

@@ -45,7 +45,7 @@ const NEVER_EMPTY = {
  */
 export function keepUndefined(service, endpoint, request) {
   const name = `${String(service).split(".").pop()}.${endpoint}`.toLowerCase();
-  const targets = NEVER_EMPTY[name] ?? (["db.read", "db.watchpage"].includes(name) ? ["id"] : []);
+  const targets = NEVER_EMPTY[name] ?? (["db.read", "db.watchpage", "db.history"].includes(name) ? ["id"] : []);
   const given = Object(request);
   const field = targets.find((target) => target in given && given[target] === undefined);
   return field ? { ...request, [field]: null } : request;

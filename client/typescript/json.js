@@ -16,7 +16,10 @@ const PLAIN_DEPTH_MAX = 16;
 /** How many errors within errors are kept. */
 const CAUSES_MAX = 4;
 /** @type {Record<string, string | undefined>} */
-const REMEDIES = { Map: "Use Object.fromEntries", Set: "Use Array.from", Float32Array: "Use Array.from", Float64Array: "Use Array.from" };
+const REMEDIES = {
+  Map: "Use Object.fromEntries",
+  ...Object.fromEntries(["Set", "FileList", "Float32Array", "Float64Array"].map((kind) => [kind, "Use Array.from"])),
+};
 const BYTES_REMEDY = "This field takes no bytes: upload them as a file, or convert them to text";
 
 /**

@@ -14,7 +14,8 @@ import { asCommonsError, wait } from "./transport.js";
  * @import { CommonsError } from "./transport.js"
  * @import { StreamOptions } from "./types.js"
  * @typedef {{ auth: Auth, db: { watchPage(request: Fields, options: StreamOptions): Promise<AsyncIterable<Fields>> } }} LiveClient
- * @typedef {{ records: object[], versions: string[], cursor: string, loading: boolean, connected: boolean, error: CommonsError | null }} Page
+ * @typedef {{ records: object[], versions: string[], cursor: string, total: number | undefined }} Content
+ * @typedef {Content & { loading: boolean, connected: boolean, error: CommonsError | null }} Page
  */
 
 /**
@@ -38,10 +39,10 @@ const RECONNECT_MS_MAX = 5000;
 /** The longest time for which a write waits for the pages of its table. */
 const CATCH_UP_MS_MAX = 1000;
 /** The endpoints of `db` that write records of the table in their field `table`. */
-const TABLE_WRITES = ["Create", "Update", "Delete", "Batch", "DeleteWhere", "Truncate", "DropTable", "Convert"];
+const TABLE_WRITES = ["Create", "Update", "Delete", "Batch", "DeleteWhere", "Truncate", "DropTable", "Convert", "Undelete", "Erase"];
 
 /** @type {Page} */
-export const EMPTY = { records: [], versions: [], cursor: "", loading: false, connected: false, error: null };
+export const EMPTY = { records: [], versions: [], cursor: "", total: undefined, loading: false, connected: false, error: null };
 export const LOADING = { ...EMPTY, loading: true };
 
 /** @type {WeakMap<object, Map<string, Query>>} */
@@ -190,14 +191,14 @@ function reopen(query) {
 async function showPages(query, signal) {
   const { writes } = query;
   const writesBefore = writes.committed;
-  for await (const { records, versions, cursor } of await query.client.db.watchPage(query.request, { signal, resume: false })) {
+  for await (const { records, versions, cursor, total } of await query.client.db.watchPage(query.request, { signal, resume: false })) {
     if (signal.aborted) return;
     // Only the first page of a stream can equal the one that is shown.
     const isKnown = !query.isStreaming && JSON.stringify([records, versions]) === JSON.stringify([query.page.records, query.page.versions]);
     query.isStreaming = true;
     writes.shown = writesBefore;
     const connected = writes.shown >= writes.returned;
-    show(query, { ...(!isKnown && { records, versions }), cursor, loading: false, connected, error: null });
+    show(query, { ...(!isKnown && { records, versions }), cursor, total, loading: false, connected, error: null });
     if (writes.shown < writes.committed) reopen(query);
   }
 }

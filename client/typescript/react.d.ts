@@ -13,6 +13,8 @@ export interface LivePage<T> {
   readonly versions: readonly string[];
   /** It is empty unless more records follow. */
   readonly cursor: string;
+  /** The number of records on all pages, if the request has `total`. */
+  readonly total: number | undefined;
   /** Whether the first page for this request and user has yet to arrive. */
   readonly loading: boolean;
   /**

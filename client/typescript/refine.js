@@ -24,7 +24,8 @@ import { BYTES_FIELDS } from "./requests.js";
 const OWN_OBJECTS = [
   [/^db\.Create.*Request$/, "record", 'T | Omit<T, "id">'],
   [/^db\.(.*Request|Write)$/, "record", "Partial<T>"],
-  [/^db\./, "record", "T"],
+  // An export has the records of several tables.
+  [/^db\.(?!ExportedRecord)/, "record", "T"],
   [/^db\./, "records", "T"],
   [/^db\.RecordChange$/, "old", "Partial<T>"],
   [/^db\.RecordChange$/, "new", "Partial<T>"],

@@ -1,5 +1,6 @@
 // Prepares the request of a call for JSON, in the client and in deployed code.
 
+import { noteUpload } from "./files.js";
 import { keepUndefined } from "./ids.js";
 import { isPlainJson, toPlainJson } from "./json.js";
 
@@ -22,6 +23,7 @@ export const BYTES_FIELDS = {
   "ai.stream": ["images.*"],
   "app.upload": ["content"],
   "db.readworkbook": ["content"],
+  "db.storefile": ["content"],
   "email.send": ["attachments.*.content"],
   "file.upload": ["content"],
   "function.deploy": ["source"],
@@ -41,8 +43,9 @@ export const BYTES_FIELDS = {
  * Returns a request as ordinary JSON, or throws a `TypeError` that names the field for which JSON has no form.
  * @param {string} service @param {string} endpoint @param {any} request
  * @param {(binary: Binary) => unknown} toBase64
+ * @param {import("./files.js").Upload[]} [uploads] Receives the files for records, which must be stored before the request is sent.
  */
-export function plainRequest(service, endpoint, request, toBase64) {
+export function plainRequest(service, endpoint, request, toBase64, uploads) {
   if (isReady(request)) return request;
   const inner = String(service).split(".").pop()?.toLowerCase() ?? "";
   const name = `${inner}.${endpoint}`.toLowerCase();
@@ -52,7 +55,7 @@ export function plainRequest(service, endpoint, request, toBase64) {
     const isFile = name === "file.save" && field === "file.content" && request.file.encoding === "base64";
     // Only the node knows the fields of other services, and it checks them.
     const takesBytes = SERVICES.includes(inner) ? isFile || BYTES_FIELDS[name]?.includes(field) : field !== "";
-    return takesBytes ? toBase64(binary) : undefined;
+    return takesBytes ? toBase64(binary) : uploads && noteUpload(uploads, name, request, binary, path);
   };
   return toPlainJson(withoutExpansions(name, keepUndefined(service, endpoint, request)), "the request", { bytes });
 }

@@ -3,11 +3,13 @@
 // The callback reads normally, and its writes are collected. One `db.Transact` then makes the writes, provided that
 // every read still gives the same result. `types.d.ts` documents the methods.
 
-import { toPlainJson } from "./json.js";
+import { isFileOfField } from "./files.js";
+import { isPlainJson, toPlainJson } from "./json.js";
 
 /**
+ * @import { Upload } from "./files.js"
  * @typedef {Record<string, any>} DbFields
- * @typedef {(endpoint: "Read" | "Count" | "Transact", request: DbFields) => Promise<DbFields>} DbCall
+ * @typedef {(endpoint: "Read" | "Count" | "Transact", request: DbFields, options?: { uploads: Upload[] }) => Promise<DbFields>} DbCall
  */
 
 const TRANSACTION_ATTEMPTS = 20;
@@ -92,8 +94,9 @@ class Transaction {
    * @param {Transaction} tx
    * @param {(tx: Transaction) => T | Promise<T>} callback
    * @param {boolean} isLast Whether a conflict is thrown.
+   * @param {Upload[]} uploads All attempts share this list, so that a file is uploaded once.
    */
-  static async attempt(tx, callback, isLast) {
+  static async attempt(tx, callback, isLast, uploads) {
     /** @type {() => T} */
     let finish;
     try {
@@ -108,7 +111,7 @@ class Transaction {
     }
     tx.#isOver = true;
     try {
-      if (tx.#request.checks.length || tx.#request.writes.length) await tx.#call("Transact", tx.#request);
+      if (tx.#request.checks.length || tx.#request.writes.length) await tx.#call("Transact", tx.#request, { uploads });
     } catch (error) {
       if (isLast || /** @type {DbFields} */ (error)?.reason !== "conflict") throw error;
       return undefined;
@@ -118,11 +121,14 @@ class Transaction {
 }
 
 /**
- * Copies a request, because it is sent later and the callback may change its objects meanwhile.
+ * Copies a request, because it is sent later and the callback may change its objects meanwhile. Files stay as they are.
  * @param {DbFields} value
  * @returns {DbFields}
  */
-const snapshot = (value) => JSON.parse(JSON.stringify(toPlainJson(value, "the request")));
+function snapshot(value) {
+  if (isPlainJson(value)) return JSON.parse(JSON.stringify(value));
+  return toPlainJson(value, "the request", { bytes: (binary, path) => (isFileOfField(binary, path) ? binary : undefined) });
+}
 
 /** @param {DbFields} options */
 function refuseOptions(options) {
@@ -138,8 +144,10 @@ function refuseOptions(options) {
  * @returns {Promise<T>}
  */
 export async function runTransaction(call, database, callback) {
+  /** @type {Upload[]} */
+  const uploads = [];
   for (let attempt = 1; ; attempt++) {
-    const finish = await Transaction.attempt(new Transaction(call, database), callback, attempt === TRANSACTION_ATTEMPTS);
+    const finish = await Transaction.attempt(new Transaction(call, database), callback, attempt === TRANSACTION_ATTEMPTS, uploads);
     if (finish) return finish();
     const pauseMs = Math.random() * Math.min(5 * 2 ** attempt, CONFLICT_PAUSE_MS_MAX);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));

@@ -29,10 +29,12 @@ export interface Options {
 export interface CallOptions {
   /** Calls with the same key count once within 24 hours. Default: a random one for each call that may write. */
   idempotencyKey?: string | undefined;
-  /** Instead of the client's. */
-  timeoutMs?: number;
+  /** Instead of the client's. Each part of an upload has this much time too. */
+  timeoutMs?: number | undefined;
   /** Stops waiting, and rejects with the signal's reason. The call may run all the same. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
+  /** Called while a write of `db` uploads its files, with the bytes of all of them. */
+  onProgress?: (progress: { loaded: number; total: number }) => void;
 }
 
 /** A failed call. */
@@ -90,6 +92,10 @@ export class Transport {
   write(path: string, request: unknown, options?: TransportOptions): Promise<any>;
   /** Makes one try to open a stream over HTTP. */
   stream(path: string, body: string, attempt: Attempt, signal?: AbortSignal): Promise<AsyncGenerator<any, void>>;
+  /** Sends one request to a signed link, which needs no token. */
+  visit(path: string, init: RequestInit, attempt: Attempt): Promise<Response>;
+  /** Returns the error of a response that is not `ok`. */
+  errorOf(response: Response, address: string): Promise<Error>;
   reportWarnings(reply: object, endpoint: string): void;
   retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
 }

@@ -187,8 +187,16 @@ export class Transport {
     if (token) headers.set("Authorization", `Bearer ${token}`);
     const response = await this.#fetch(url + path, { method: "POST", body, headers, signal });
     if (response.ok) return response;
+    throw await this.errorOf(response, url + path);
+  }
+
+  visit(path, init, { url, signal }) {
+    return this.#fetch(url + path, { ...init, signal });
+  }
+
+  async errorOf(response, address) {
     const error = await response.json().catch(() => null);
-    throw isErrorObject(error) ? responseError(error, response) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);
+    return isErrorObject(error) ? responseError(error, response) : new Error(`HTTP ${response.status} from ${address}, but not from a node`);
   }
 }
 

@@ -17,8 +17,8 @@ import { CommonsError } from "./network.js";
 
 /** The endpoints that are streams. A test compares this list with the catalogue. */
 const STREAMS = [
-  ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.Watch", "db.WatchPage", "event.Consume"],
-  ...["file.Download", "function.Tail", "helloworld.Stream", "lists.Events", "location.Follow", "mq.Subscribe"],
+  ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.ExportRecord", "db.Watch", "db.WatchPage"],
+  ...["event.Consume", "file.Download", "function.Tail", "helloworld.Stream", "lists.Events", "location.Follow", "mq.Subscribe"],
   ...["notes.Events", "package.Serve", "stream.Subscribe", "user.Events"],
 ];
 /** The methods of `db` that are part of the snapshot, because making one takes as long as calling it. */
@@ -49,7 +49,7 @@ export function newClient(call, stream, isOfScript = (name) => membersOfScript.i
     /** @param {string} name @param {string} key @returns {object} */
     actor: (name, key) => actorProxy((endpoint, body, options) => commons.call("actor", endpoint, body, options), name, key),
     /** @param {string} database @param {(tx: object) => unknown} callback @returns {Promise<unknown>} */
-    transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
+    transaction: (database, callback) => runTransaction((name, body, options) => commons.call("db", name, body, options), database, callback),
   };
   addServices(commons, isOfScript);
   for (const name of PREPARED_DB_METHODS) void Reflect.get(commons, "db")[name];

@@ -21,5 +21,6 @@ export const jsonOf = (value, what = "the reply") => JSON.stringify(toPlainJson(
 /**
  * Returns the request of a call as ordinary JSON.
  * @param {string} service @param {string} endpoint @param {unknown} request
+ * @param {import("../../client/typescript/files.js").Upload[]} [uploads] Receives the files for records.
  */
-export const requestOf = (service, endpoint, request) => plainRequest(service, endpoint, request, toBase64);
+export const requestOf = (service, endpoint, request, uploads) => plainRequest(service, endpoint, request, toBase64, uploads);

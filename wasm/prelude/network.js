@@ -1,5 +1,6 @@
 // `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
 
+import { storeWhole } from "../../client/typescript/files.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
@@ -211,11 +212,18 @@ function classified(error, prefix) {
 
 /** Returns a function that makes calls. @param {string} prefix Tells the host as whom, unless that is the account. */
 export function callWith(prefix) {
-  /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
+  /**
+   * @param {string} service @param {string} endpoint @param {unknown} body
+   * @param {{ key?: string | undefined, uploads?: import("../../client/typescript/files.js").Upload[] }} options
+   * @returns {Promise<any>}
+   */
   return async function call(service, endpoint, body = {}, options = {}) {
     // The error is made now, while the stack still has the script's frames.
     const error = new Error();
-    const json = JSON.stringify(requestOf(service, endpoint, body));
+    const uploads = options.uploads ?? [];
+    const request = requestOf(service, endpoint, body, uploads);
+    if (uploads.length) await storeWhole(uploads, options.key, (file, key) => call(service, "StoreFile", file, { key }));
+    const json = JSON.stringify(request);
     const head = [prefix + wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")];
     const turn = takeTurn();
     if (turn) await turn;

@@ -1,6 +1,7 @@
 // Runs a test file for `commons test`. The command line sends the harness, which implements the object `t`.
 
 import { actorProxy } from "../../client/typescript/actor.js";
+import { storeWhole } from "../../client/typescript/files.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { withPaging } from "./client.js";
 import { describe } from "./console.js";
@@ -32,7 +33,7 @@ async function request(operation, args = {}) {
 export async function runTest(exports, body) {
   const { harness, input } = JSON.parse(body);
   const run = new Function(`"use strict"; ${harness.replace(/^export default /m, "const $run = ")}\n;return $run;`)();
-  const host = { request, describe, actorProxy, requestOf, runTransaction, withPaging };
+  const host = { request, describe, actorProxy, requestOf, runTransaction, storeWhole, withPaging };
   const result = await run(exports, host, input).catch((/** @type {unknown} */ error) => ({ failure: describe(error) }));
   // Waiting sends the last requests, and lets the last promises settle.
   await new Promise((resolve) => setTimeout(resolve, 1));

@@ -11,6 +11,7 @@ import { differences, show } from "./values.js";
  * @property {(error: unknown) => string} describe Returns an error's message and stack.
  * @property {typeof import("../../../client/typescript/actor.js").actorProxy} actorProxy
  * @property {typeof import("../../../client/typescript/transaction.js").runTransaction} runTransaction
+ * @property {typeof import("../../../client/typescript/files.js").storeWhole} storeWhole
  * @property {typeof import("../../../wasm/prelude/json.js").requestOf} requestOf
  * @property {typeof import("../../../wasm/prelude/client.js").withPaging} withPaging
  */
@@ -60,8 +61,11 @@ class Run {
     this.streams = streams.map((name) => name.toLowerCase());
   }
 
-  /** @param {Fields | undefined} as @param {string} service @param {string} endpoint @param {Fields} body @param {Fields} options */
-  async call(as, service, endpoint, body = {}, { idempotencyKey, signal, ...others } = {}) {
+  /**
+   * @param {Fields | undefined} as @param {string} service @param {string} endpoint @param {Fields} body @param {Fields} options
+   * @returns {Promise<any>}
+   */
+  async call(as, service, endpoint, body = {}, { idempotencyKey, signal, uploads = [], ...others } = {}) {
     // The stack is taken now, while it has the line of the test.
     const { stack } = new Error();
     const [option] = Object.keys(others);
@@ -70,7 +74,10 @@ class Run {
     if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {
-      const request = { service, endpoint, body: this.host.requestOf(service, endpoint, body), as, id: idempotencyKey };
+      const request = { service, endpoint, body: this.host.requestOf(service, endpoint, body, uploads), as, id: idempotencyKey };
+      if (uploads.length) {
+        await this.host.storeWhole(uploads, idempotencyKey, (file, key) => this.call(as, service, "StoreFile", file, { idempotencyKey: key, signal }));
+      }
       const reply = await requestUntil(signal, this.host, isStream ? "open" : "call", request);
       return isStream ? this.#items(reply.stream) : reply;
     } catch (error) {

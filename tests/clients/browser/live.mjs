@@ -228,6 +228,22 @@ async function aWriteThatTheReadRuleHidesIsNotShown(options) {
   equal([view.ids(), view.page.connected], ["a", true]);
 }
 
+async function aPageHasItsTotalAndItsLinks(options) {
+  const [client] = connect(options);
+  await client.db.setSchema({ database: "album", tables: { notes: { files: { text: {} }, history: { keep: "1d" } } } });
+  const table = "album/notes";
+  const create = (id) => client.db.create({ table, record: { id, text: new Blob([id]) } });
+  await create("a");
+  const view = mount(client, () => ({ table, orderBy: "id", limit: 1, links: ["text"], total: true }));
+  await until(() => view.page.connected);
+  equal([view.page.total, await (await fetch(view.page.records[0].text.url)).text()], [1, "a"]);
+  await create("b");
+  equal([view.ids(), view.page.total], ["a", 2]);
+  await client.db.delete({ table, id: "a" });
+  await client.db.undelete({ table, id: "a" });
+  equal([view.ids(), view.page.total], ["a", 2]);
+}
+
 const TESTS = [
   aRequestThatChangesOnEveryRenderIsAnError,
   aRequestThatChangesOnceByItselfLoads,
@@ -236,6 +252,7 @@ const TESTS = [
   aListHasAWriteWhenItsCallReturns,
   aSlowStreamDelaysOneWriteAndIsNotConnected,
   aWriteThatTheReadRuleHidesIsNotShown,
+  aPageHasItsTotalAndItsLinks,
 ];
 
 export async function run(url, token) {

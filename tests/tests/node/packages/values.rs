@@ -31,6 +31,7 @@ async fn every_kind_of_value_arrives_or_is_refused_by_name_wherever_it_leaves_th
     project.done(&format!("add {source}/echo --as the-echo"))?;
     project.done("push")?;
     run_script(&node, &project, "values.mjs")?;
+    run_script(&node, &project, "files.mjs")?;
     let tested = cli::commons(["test", "--project", &project.folder.to_string_lossy(), "--seeds", "1"])?;
     ensure!(tested.code == Some(0), "{tested:?}");
     Ok(())

@@ -86,6 +86,7 @@ pub fn source(path: &str) -> Option<&'static str> {
     match path {
         "./packages.js" => Some(crate::PACKAGES),
         "../../client/typescript/actor.js" => Some(include_str!("../../../../client/typescript/actor.js")),
+        "../../client/typescript/files.js" => Some(include_str!("../../../../client/typescript/files.js")),
         "../../client/typescript/ids.js" => Some(include_str!("../../../../client/typescript/ids.js")),
         "../../client/typescript/json.js" => Some(include_str!("../../../../client/typescript/json.js")),
         "../../client/typescript/requests.js" => Some(include_str!("../../../../client/typescript/requests.js")),

@@ -18,11 +18,13 @@ use wire::Kind;
 
 /// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
 /// may declare the same name.
-const SOURCES: [&str; 17] = [
+const SOURCES: [&str; 19] = [
     include_str!("../../../../../client/typescript/json.js"),
     include_str!("../../../../../client/typescript/bytes.js"),
     include_str!("../../../../../client/typescript/transport.js"),
     include_str!("../../../../../client/typescript/ids.js"),
+    include_str!("../../../../../client/typescript/files.js"),
+    include_str!("../../../../../client/typescript/uploads.js"),
     include_str!("../../../../../client/typescript/requests.js"),
     include_str!("../../../../../client/typescript/sessions.js"),
     include_str!("../../../../../client/typescript/auth.js"),
