@@ -34,15 +34,21 @@ export async function anInvitationIsMailedOnceAndEndsWithTheMembership(t) {
   await t.rejects(bob.db.delete({ table: "app/tasks", id: task.id }), "not_allowed");
 }
 
-export async function anOutsiderCannotKeepATaskFromBeingDeleted(t) {
+export async function aCommentStaysWithinTheTeamOfItsTask(t) {
   const [olga, eve] = [await found(t, "olga", "red"), await found(t, "eve", "blue")];
   const task = await create(olga, "tasks", { team: "red", title: "Plan" });
   await create(olga, "comments", { team: "red", task: task.id, text: "Soon" });
   await create(olga, "attachments", { team: "red", task: task.id, name: "plan.txt", file: "teams/red/1" });
-  // Eve names the task in more comments of her own team than one transaction can delete.
-  const writes = Array(100).fill({ op: "create", table: "comments", record: { team: "blue", task: task.id, text: "Spam" } });
-  for (let n = 0; n < 6; n++) await eve.db.transact({ database: "app", writes });
+  const crossing = { team: "blue", task: task.id, text: "Spam" };
+  await t.rejects(create(eve, "comments", crossing), "missing_reference");
+  // As a member of both teams, Eve can read the task, but still cannot name it in the other team.
+  await create(t.owner, "members", { team: "red", team_name: "red", email: "eve@example.com", user: "eve", role: "viewer" });
+  await t.rejects(create(eve, "comments", crossing), "invalid_record");
+  await t.rejects(create(eve, "attachments", { team: "blue", task: task.id, name: "spam.txt", file: "teams/blue/1" }), "invalid_record");
   t.equal(await count(olga, "comments"), 1);
+  // Nor can she keep the task from being deleted with more comments than one transaction can delete.
+  const writes = Array(100).fill({ op: "create", table: "comments", record: { ...crossing, team: "red" } });
+  for (let n = 0; n < 6; n++) await eve.db.transact({ database: "app", writes });
 
   await olga.db.delete({ table: "app/tasks", id: task.id });
 

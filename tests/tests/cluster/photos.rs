@@ -1,5 +1,6 @@
 //! Tests browser applications in headless Chromium: the JavaScript client that a node serves, the project of
-//! `commons init`, and the examples `photos`, `teams` and `sauna`. The steps and assertions are in `tests/clients/browser/`.
+//! `commons init`, and the examples `photos`, `teams`, `sauna` and `field`. The steps and assertions are in
+//! `tests/clients/browser/`.
 
 use super::browser::drive;
 use anyhow::Result;
@@ -18,6 +19,13 @@ async fn the_javascript_client_from_a_node_keeps_its_session_and_resumes_its_str
 async fn the_binary_alone_generates_typed_clients_and_a_working_project() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     drive("project", &node, &[binary::commons()?.display().to_string(), node.listen().to_string()]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn two_firms_keep_their_jobs_files_and_histories_apart() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--mail=outbox").start().await?;
+    drive("field", &node, &[binary::commons()?.display().to_string(), node.listen().to_string()]).await?;
     node.check_no_panic()
 }
 

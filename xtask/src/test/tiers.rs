@@ -43,6 +43,7 @@ const SLOW: &[&str] = &[
     "photos::a_team_keeps_working_and_outsiders_are_denied_while_a_node_is_killed",
     "photos::fifty_users_who_race_for_five_places_get_five_bookings_while_a_node_is_killed",
     "photos::the_binary_alone_generates_typed_clients_and_a_working_project",
+    "photos::two_firms_keep_their_jobs_files_and_histories_apart",
     "photos::two_users_share_only_their_public_photos_while_a_node_is_killed",
     "python::a_python_worker_finishes_a_thousand_jobs_while_a_node_is_killed",
     "python::the_python_client_installs_from_its_wheel_and_works",
