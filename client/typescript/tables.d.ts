@@ -71,7 +71,7 @@ interface Narrowed<Name> extends Required<TypedChanges<Name>> {
   fields: (Path<Name> | VectorField<Name>)[];
   orderBy: Order<Name>;
   expand: Expansion<Name>[];
-  links: FileField<Name>[];
+  links: (FileField<Name> | `${Relation<Name>}.${string}`)[];
 }
 
 type Narrow<Request, Name> = {

@@ -23,7 +23,8 @@ const TASKS = {
     additionalProperties: true,
     $defs: { points: { type: "integer", minimum: 0 } },
   },
-  references: { team: "teams cascade" },
+  references: { team: { table: "teams", on_delete: "cascade", needs_read: false } },
+  history: { keep: "30d" },
   fields: { author: "creator" },
   rules: { read: "team in $owned", create: "author == $user and state == 'open'" },
 };
@@ -126,6 +127,9 @@ async function theSchemaIsEdited() {
   await control("Default").fill("Untitled");
   await confirm("Save");
   await row("Untitled").waitFor();
+  // The dialog keeps the keys of a reference that it does not show.
+  await press("Edit team");
+  await confirm("Save");
   await press("Add a field");
   await control("Name").fill("due");
   await control("Required").check();
@@ -136,7 +140,7 @@ async function theSchemaIsEdited() {
   await press("Remove due");
   await confirm("Remove");
   const title = { ...TASKS.schema.properties.title, default: "Untitled" };
-  assert.deepEqual(await definition(), { ...TASKS, schema: { ...TASKS.schema, properties: { ...TASKS.schema.properties, title } } });
+  assert.deepEqual(await definition(), { ...TASKS, schema: { ...TASKS.schema, properties: { ...TASKS.schema.properties, title, team: {} } } });
 
   await page.getByRole("button", { name: "Remove due" }).waitFor({ state: "detached" });
   await press("Edit as JSON");

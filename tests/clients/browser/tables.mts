@@ -54,6 +54,30 @@ export async function workflows() {
   return (await run.result()).name;
 }
 
+export async function filesNumbersAndHistory(upload: File) {
+  const table = "app/jobs";
+  const { file } = await commons.db.storeFile({ table, field: "report", name: "a.pdf", content: upload });
+  await commons.db.create({ table, record: { photos: [upload, { id: "1" }], report: file } });
+  const [job] = (await commons.db.read({ table, links: ["photos", "team.logo"], expand: ["team"] })).records;
+  const texts: (string | undefined)[] = [job.number, job.photos?.[0].url, job.report?.name, job._expand?.team?.name];
+  await commons.db.update({ table, id: job.id, record: { report: upload }, add: { photos: [upload] }, remove: { photos: job.photos } });
+  await commons.transaction("app", (tx) => tx.update("jobs", job.id, { report: null, photos: job.photos }));
+  for (const change of (await commons.db.history({ table })).changes) texts.push(change.old.title, change.new.report?.name);
+  // @ts-expect-error the database gives the number
+  await commons.db.create({ table, record: { number: "1" } });
+  // @ts-expect-error the database gives the number
+  await commons.db.update({ table, id: job.id, record: { number: "1" } });
+  // @ts-expect-error a name is no file
+  await commons.db.update({ table, id: job.id, add: { photos: ["a.jpg"] } });
+  // @ts-expect-error the field holds one file
+  await commons.db.update({ table, id: job.id, record: { report: [upload] } });
+  // @ts-expect-error the title is no file field
+  await commons.db.read({ table, links: ["title"] });
+  // @ts-expect-error a job has no such field
+  (await commons.db.history({ table })).changes.map((change) => change.old.titel);
+  return texts;
+}
+
 export async function mistakes() {
   // @ts-expect-error there is no such table
   await commons.db.read({ table: "app/taks" });

@@ -10,6 +10,7 @@ mod environments;
 mod guards;
 mod migrations;
 mod noise;
+mod record_features;
 mod releases;
 mod rollbacks;
 mod round_trip;
