@@ -11,6 +11,7 @@ import carriers
 import command
 import days
 import invariants
+import job_invariants
 import pushes
 from clock import DAY, MINUTE, seconds, wait_while
 from oracle import require
@@ -21,11 +22,11 @@ from cluster import OPERATOR, Cluster
 SUSPENDED = "account_suspended"
 
 
-def run(shop: Shop, cluster: Cluster, args: list[Any], probe: Callable[[], None]) -> bool:
-    """Runs a command that must succeed unless it is killed. Returns whether it has run to its end."""
+def run(shop: Shop, cluster: Cluster, args: list[Any], probe: Callable[[], None]) -> str | None:
+    """Runs a command that must succeed unless it is killed. Returns its output if it has run to its end."""
     result = command.run(cluster, [*args, "--account", ACCOUNT, "--token", OPERATOR], shop.interference, probe)
     require(result.code in (0, None), f"commons {args[0]} failed", result.output)
-    return result.code == 0
+    return result.output if result.code == 0 else None
 
 
 def migration_secrets(shop: Shop) -> set[str]:
@@ -43,7 +44,24 @@ def back_up(shop: Shop, _: str = "") -> None:
     shop.backup = Backup(flags, copy.deepcopy(shop.oracle), migration_secrets(shop), session)
 
 
-def restore(shop: Shop, flags: list[str], refusal: str, rewind: Callable[[Backup], bool]) -> None:
+def restore_until_finished(
+    shop: Shop, flags: list[str], probe: Callable[[], None], may_repeat: Callable[[], bool]
+) -> str | None:
+    """Returns the report of the restore, unless the command was killed after its last write and is not repeated."""
+    args = ["restore", *shop.backup.flags, *flags, "--replace"]
+    report = run(shop, shop.cluster, args, probe)
+    while report is None:
+        # `commons doctor` advises repeating an unfinished restore with its exact point.
+        if unfinished := shop.cluster.call("_.Restores")["unfinished"]:
+            report = run(shop, shop.cluster, [*args, "--at", unfinished[0]["point"]], probe)
+        elif may_repeat():
+            report = run(shop, shop.cluster, args, probe)
+        else:
+            break
+    return report
+
+
+def restore(shop: Shop, flags: list[str], refusal: str, rewind: Callable[[Backup], bool]) -> str | None:
     """Restores the last backup. When its data first serves, `rewind` resets the oracle and says if orders can go on."""
     if shop.backup is None:
         back_up(shop)
@@ -69,15 +87,10 @@ def restore(shop: Shop, flags: list[str], refusal: str, rewind: Callable[[Backup
             days.probe(shop)
 
     shop.refusals = {refusal}
-    args = ["restore", *shop.backup.flags, *flags, "--replace"]
-    if not run(shop, shop.cluster, args, probe):
-        # `commons doctor` advises repeating an unfinished restore with its exact point.
-        if unfinished := shop.cluster.call("_.Restores")["unfinished"]:
-            run(shop, shop.cluster, [*args, "--at", unfinished[0]["point"]], probe)
-        elif not is_rewound:
-            run(shop, shop.cluster, args, probe)
+    report = restore_until_finished(shop, flags, probe, lambda: not is_rewound)
     require(is_serving() and is_rewound, "a finished restore does not serve its data", flags)
     shop.refusals = set()
+    return report
 
 
 def restore_account(shop: Shop, _: str) -> None:
@@ -89,7 +102,7 @@ def restore_account(shop: Shop, _: str) -> None:
         require(refreshed.code != 200, "a restore has revived a session", refreshed)
         return True
 
-    restore(shop, [], SUSPENDED, rewind)
+    job_invariants.erase_again(shop, restore(shop, [], SUSPENDED, rewind))
     shop.cluster.call("_.ResumeTimers", account=ACCOUNT)
 
 
@@ -160,7 +173,8 @@ def move(shop: Shop, _: str) -> None:
     shop.refusals = {SUSPENDED}
     while True:
         export = shop.folder / f"export-{uuid.uuid4()}"
-        if run(shop, shop.cluster, ["export", export, "--suspend", "--wait", "120"], lambda: days.probe(shop)):
+        args = ["export", export, "--suspend", "--wait", "120"]
+        if run(shop, shop.cluster, args, lambda: days.probe(shop)) is not None:
             break
 
     def probe() -> None:
@@ -174,7 +188,7 @@ def move(shop: Shop, _: str) -> None:
             invariants.check_all(shop)
             days.probe(shop)
 
-    if not run(shop, target.cluster, ["import", export], probe) and shop.account is not target:
+    if run(shop, target.cluster, ["import", export], probe) is None and shop.account is not target:
         run(shop, target.cluster, ["import", export, "--replace"], probe)
         set_suspended(shop, target, False)
     target.cluster.call("_.ResumeTimers", account=ACCOUNT)

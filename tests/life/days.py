@@ -2,6 +2,7 @@
 
 import carriers
 import invariants
+import job_invariants
 from clock import DAY, HOUR, MINUTE
 from oracle import Order, Violation, require
 from shop import CALLERS, Shop
@@ -121,6 +122,7 @@ def drain(shop: Shop) -> list[tuple[Order, str]]:
 def probe(shop: Shop) -> None:
     """Uses the application while a command is stopped or has been killed. One order at a time may have to wait."""
     invariants.check_access(shop)
+    job_invariants.probe(shop)
     retry_interrupted(shop)
     if len(shop.oracle.placed()) == len(shop.oracle.orders):
         place(shop)

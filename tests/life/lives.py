@@ -101,6 +101,24 @@ def vectors() -> list[str]:
     ]
 
 
+def jobs() -> list[str]:
+    """Files, numbers and erasures meet kills, restores, moves, renames and the undoing of deletions."""
+    changed = "jobs jobs backup erase jobs"
+    return [
+        "jobs:crash undelete:crash jobs wait:3d erase:crash wait:3d jobs",
+        "jobs rename-files@each undelete jobs rename-files:undone undelete erase",
+        "jobs rename-files@3 undelete move@each erase jobs move jobs",
+        f"{changed} rename-files restore-jobs@each undelete jobs restore-jobs jobs",
+        f"{changed} restore-jobs:copy@4 restore-jobs@2,7 jobs restore-jobs@9,21",
+        f"{changed} restore-account@each undelete jobs restore-account jobs",
+        f"{changed} wait:3d restore-account jobs wait:3d restore-jobs",
+        "jobs jobs busy-export suspend:6d jobs",
+        "jobs backup regroup erase jobs restore-jobs",
+        f"{THREE_NODES} jobs:crash jobs backup erase:crash crash:1 restore-jobs@5 undelete "
+        "crash:2 restore-account move",
+    ]
+
+
 def regroupings() -> list[str]:
     """All kinds of work wait through a regrouping, and operations use what was stored before it."""
     return [
@@ -169,6 +187,7 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "code": lambda _: code(),
     "waits": lambda _: waits(),
     "vectors": lambda _: vectors(),
+    "jobs": lambda _: jobs(),
     "regroupings": lambda _: regroupings(),
     "year": lambda _: year(),
     "exceptions": lambda _: sorted({row.life for row in exceptions.ROWS}),

@@ -68,6 +68,16 @@ class Order:
 
 
 @dataclass
+class Job:
+    customer: str
+    number: str
+    # The ids of its files.
+    files: list[str]
+    # When it was deleted, or 0.
+    deleted: float = 0
+
+
+@dataclass
 class Oracle:
     """The state that a restore of the account resets to its saved copy."""
 
@@ -76,6 +86,9 @@ class Oracle:
     releases: list[Release] = field(default_factory=list)
     # The release that the developer goes on from. A rollback does not change it.
     head: Release = Release()
+    # The jobs of the third project that have not been erased, by id, and how often their file field was renamed.
+    jobs: dict[str, Job] = field(default_factory=dict)
+    file_renames: int = 0
 
     @property
     def live(self) -> Release:
@@ -83,6 +96,12 @@ class Oracle:
 
     def has_subscriptions(self) -> bool:
         return any("subscribe" in order.acknowledged for order in self.orders.values())
+
+    def forget_customer(self, customer: str) -> list[str]:
+        """Removes the jobs of an erased customer, and returns their ids."""
+        erased = [key for key, job in self.jobs.items() if job.customer == customer]
+        self.jobs = {key: job for key, job in self.jobs.items() if key not in erased}
+        return erased
 
     def placed(self) -> list[Order]:
         return [order for order in self.orders.values() if "place" in order.acknowledged]

@@ -34,6 +34,14 @@ class Backup:
 
 
 @dataclass
+class Erased:
+    """The ids of an erased customer's jobs, and the paths of the links that their files had."""
+
+    jobs: list[str]
+    links: list[str]
+
+
+@dataclass
 class Account:
     cluster: Cluster
     token: str
@@ -81,6 +89,13 @@ class Shop:
         # The name of the operator's model for embeddings. A restore does not change it.
         self.model = "model"
         self.reproduced: set[exceptions.Row] = set()
+
+        # No restore changes these facts about the jobs: the numbers that were given, the content of each file, the
+        # times of the uploads that no record has taken, and the erased customers.
+        self.job_numbers: set[str] = set()
+        self.files: dict[str, str] = {}
+        self.uploads: dict[str, float] = {}
+        self.erased: dict[str, Erased] = {}
 
         # These describe the step in progress.
         self.step = ""

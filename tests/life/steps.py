@@ -11,6 +11,8 @@ import carriers
 import days
 import departures
 import invariants
+import job_invariants
+import jobs
 import obstacles
 import pushes
 import subscriptions
@@ -109,6 +111,12 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "closed-table": obstacles.close_other_table,
     "new-users": arrivals.announce_users,
     "deleted-users": departures.delete_users,
+    "jobs": jobs.add_customer,
+    "undelete": jobs.undelete,
+    "erase": jobs.erase,
+    "rename-files": jobs.rename,
+    "restore-jobs": jobs.restore,
+    "busy-export": jobs.export_while_busy,
     "model": vectors.change_model,
     "lost-embedding": vectors.lose_leader,
     "backfill": pushes.backfill,
@@ -158,6 +166,7 @@ def take(shop: Shop, step: Step) -> int:
     shop.cluster.settle()
     invariants.check_all(shop)
     vectors.check(shop)
+    job_invariants.check(shop)
     return interference.writes
 
 
@@ -179,5 +188,6 @@ def close_shop(shop: Shop) -> None:
     subscriptions.finish(shop)
     invariants.check_all(shop)
     vectors.finish(shop)
+    jobs.finish(shop)
     for cluster in shop.clusters:
         require(not cluster.panics(), "a node panicked", cluster.panics())

@@ -89,7 +89,7 @@ const STEPS: &[Step] = &[
     ("life-pairs", Tier::Full, &[apt::CC], || steps::life(90, &["pairs"])),
     ("life-stops", Tier::Full, &[apt::CC], || steps::life(135, &["stops", "kills"])),
     ("life-others", Tier::Full, &[apt::CC], || {
-        steps::life(90, &["year", "random", "undoing", "waits", "vectors", "regroupings", "exceptions"])
+        steps::life(90, &["year", "random", "undoing", "waits", "vectors", "jobs", "regroupings", "exceptions"])
     }),
     ("release-build", Tier::Full, &[], long::release_build),
     ("release-tests", Tier::Full, BLACK_BOX, long::release_tests),
