@@ -139,3 +139,56 @@ fn a_stage_generates_the_ids_of_its_base() {
         }
     }
 }
+
+/// Returns the table `t` before the switch, during it and after a failure. `db` must accept each of them.
+fn stages_of(old: &Value, new: &Value, migrates: bool) -> [Value; 3] {
+    let [old, new] = [old, new].map(|table| Database::parse(json!({"tables": {"t": table}})));
+    let prepared = relax::prepared(&old, &new, migrates);
+    let switched = relax::switched(&prepared, &new);
+    let abandoned = relax::abandoned(&old, &switched);
+    let (api, _) = account(&[]);
+    [prepared, switched, abandoned].map(|stage| {
+        let set = api.write(db::SET_SCHEMA, Both("app".into(), stage.clone()));
+        assert_eq!(set.err().map(|why| why.detail()), None, "{}", to_json(&stage));
+        stage.table("t").to_object().into()
+    })
+}
+
+#[test]
+fn a_stage_keeps_the_files_numbers_and_history_of_both_releases() {
+    let check = |old: Value, new: Value, migrates: bool, key: &str, expected: [Value; 3]| {
+        assert_eq!(stages_of(&old, &new, migrates).map(|table| table[key].clone()), expected, "{old} {new}");
+    };
+    let (none, a) = (|| Value::Null, || json!({"a": {}}));
+    let plain = || json!({"schema": {"properties": {"a": {"default": "x"}}}, "fields": {"a": "server"}});
+    let closed = || json!({"schema": {"properties": {"b": {}}}});
+
+    let files = |declaration: Value| json!({"files": {"a": declaration}});
+    check(closed(), files(json!({})), false, "files", [a(), a(), a()]);
+    check(files(json!({})), closed(), false, "files", [a(), a(), a()]);
+    check(json!({"fields": {"a": "server"}}), files(json!({})), false, "files", [none(), a(), a()]);
+    check(json!({"fields": {"a": "server"}}), files(json!({})), true, "files", [a(), a(), a()]);
+    check(files(json!({})), json!({"dropped": ["a"]}), false, "files", [a(), a(), a()]);
+    let narrow = files(json!({"max": 2, "max_bytes": 9, "types": ["image/*"]}));
+    let wide = || json!({"a": {"max": 5}});
+    check(narrow.clone(), files(json!({"max": 5})), false, "files", [wide(), wide(), wide()]);
+    check(files(json!({"max": 5})), narrow, false, "files", [wide(), wide(), wide()]);
+    check(files(json!({})), files(json!({"max": 5})), true, "files", [wide(), wide(), a()]);
+
+    let numbers = |field: &str| json!({"numbers": {field: {}}});
+    check(closed(), numbers("a"), false, "numbers", [none(), a(), a()]);
+    check(closed(), numbers("a"), false, "indexes", [json!([{"fields": ["a"], "unique": true}]), none(), none()]);
+    assert_eq!(stages_of(&closed(), &numbers("a"), false)[0]["fields"], json!({"a": "server"}));
+    check(plain(), numbers("a"), false, "numbers", [none(), a(), a()]);
+    check(numbers("a"), plain(), false, "numbers", [a(), a(), a()]);
+    check(numbers("a"), numbers("b"), false, "numbers", [a(), json!({"b": {}}), a()]);
+
+    let history = |keep: &str, read: &str| json!({"keep": keep, "read": read});
+    let (long, short) = (json!({"history": history("1y", "b == 1")}), json!({"history": history("30d", "true")}));
+    let (was, is) = (|| history("1y", "b == 1"), || history("1y", "true"));
+    check(long.clone(), short, false, "history", [was(), is(), was()]);
+    check(long.clone(), json!({}), false, "history", [was(), json!({"keep": "1y"}), was()]);
+    check(json!({}), long.clone(), false, "history", [none(), was(), json!({"keep": "1y"})]);
+    let dropping = json!({"history": is(), "dropped": ["a"]});
+    check(long, dropping, false, "history", [was(), history("1y", "(b == 1) and (true)"), was()]);
+}
