@@ -7,13 +7,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const ONLY_WHEN_NAMED: &[&str] =
-    &["dbimport", "dbref", "dbsize", "many", "features", "regroup", "actorsize", "vectorhnsw"];
+    &["dbimport", "dbref", "dbsize", "many", "features", "declarations", "regroup", "actorsize", "vectorhnsw"];
 
 /// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate, workerd, PocketBase, SQLite and nginx on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `features`, `regroup`, `actorsize` and `vectorhnsw`
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize`, `many`, `features`, `declarations`,
+    /// `regroup`, `actorsize` and `vectorhnsw`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(vectors::NAMES).chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`

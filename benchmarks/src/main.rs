@@ -31,6 +31,7 @@ mod commits;
 mod compare;
 mod curves;
 mod database;
+mod declarations;
 mod disk;
 mod endpoint;
 mod features;

@@ -35,6 +35,8 @@ mod queue;
 mod ranges;
 mod registers;
 #[cfg(test)]
+mod record_files;
+#[cfg(test)]
 mod relay;
 #[cfg(test)]
 mod renames;

@@ -90,6 +90,11 @@ fn deletions_are_whole_under_concurrent_writes_and_lost_leaders() {
 }
 
 #[test]
+fn records_keep_their_files_and_numbers_through_deletions_and_lost_leaders() {
+    run_with_low_limits(|| crate::workload::Workload::new("record_files", super::record_files::run));
+}
+
+#[test]
 fn renames_fail_no_call_and_lose_no_write_when_nodes_are_lost() {
     run_with_low_limits(|| crate::workload::Workload::new("renames", super::renames::run));
 }
@@ -114,9 +119,11 @@ fn every_record_gets_the_vector_of_its_latest_text() {
 /// Runs a workload that lowers the limits of `db` for its thread, which no other test may share.
 fn run_with_low_limits(workload: fn() -> crate::workload::Workload) {
     let seeds = std::thread::spawn(move || {
-        let workloads = [workload().within_ms(120_000)];
+        let (workloads, of_apps) = ([workload().within_ms(120_000)], super::apps().0);
+        let services: crate::cluster::Services =
+            std::sync::Arc::new(move || of_apps().into_iter().chain([services::space::service()]).collect());
         for seed in 0..if cfg!(feature = "long-tests") { 12 } else { 2 } {
-            if let Err(why) = run_with(Plan::of(seed), Trace::default(), &super::apps().0, &workloads) {
+            if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
                 panic!("seed {seed}: {why}");
             }
         }

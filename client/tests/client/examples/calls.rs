@@ -804,6 +804,32 @@ example!(db_create_2, "db", "Create", r#"{"table":"blog/tags","record":{"name":"
         .returning(true)).await?;
 });
 
+example!(db_create_3, "db", "Create", r#"{"table":"field/jobs","record":{"report":{"id":"08af2ec4-5684-480f-abcf-282cd1300ecf"}},"id":"1"}"#, |client| {
+    let reply = client.call(db::CreateRequest::default()
+        .table("field/jobs".into())
+        .record([
+            (
+                "report".into(),
+                wire::Json(serde_json::json!({"id":"08af2ec4-5684-480f-abcf-282cd1300ecf"})),
+            ),
+        ].into())
+        .id("1".into())).await?;
+});
+
+example!(db_create_4, "db", "Create", r#"{"table":"field/jobs","record":{"title":"Roof"},"id":"2"}"#, |client| {
+    let reply = client.call(db::CreateRequest::default()
+        .table("field/jobs".into())
+        .record([("title".into(), wire::Json(serde_json::json!("Roof")))].into())
+        .id("2".into())).await?;
+});
+
+example!(db_create_5, "db", "Create", r#"{"table":"blog/tags","record":{"name":"tea"},"id":"2"}"#, |client| {
+    let reply = client.call(db::CreateRequest::default()
+        .table("blog/tags".into())
+        .record([("name".into(), wire::Json(serde_json::json!("tea")))].into())
+        .id("2".into())).await?;
+});
+
 example!(db_read_1, "db", "Read", r#"{"table":"users","query":"age >= 18","orderBy":"name"}"#, |client| {
     let reply = client.call(db::ReadRequest::default()
         .table("users".into())
@@ -851,6 +877,12 @@ example!(db_delete_2, "db", "Delete", r#"{"table":"blog/tags","id":"1","where":"
         .table("blog/tags".into())
         .id("1".into())
         .r#where("uses == 0".into())).await?;
+});
+
+example!(db_delete_3, "db", "Delete", r#"{"table":"field/jobs","id":"2"}"#, |client| {
+    let reply = client.call(db::DeleteRequest::default()
+        .table("field/jobs".into())
+        .id("2".into())).await?;
 });
 
 example!(db_truncate_1, "db", "Truncate", r#"{"table":"users"}"#, |client| {
@@ -1076,6 +1108,17 @@ example!(db_setschema_2, "db", "SetSchema", r#"{"database":"blog","tables":{"tag
         ].into())).await?;
 });
 
+example!(db_setschema_3, "db", "SetSchema", r#"{"database":"field","tables":{"jobs":{"files":{"report":{}},"numbers":{"number":{"format":"WO-{n:04}"}},"history":{"keep":"7y"}}}}"#, |client| {
+    let reply = client.call(db::SetSchemaRequest::default()
+        .database("field".into())
+        .tables([
+            (
+                "jobs".into(),
+                wire::Json(serde_json::json!({"files":{"report":{}},"numbers":{"number":{"format":"WO-{n:04}"}},"history":{"keep":"7y"}})),
+            ),
+        ].into())).await?;
+});
+
 example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"table":"stock","record":{"id":"jam","left":5}},{"op":"update","table":"stock","id":"jam","increment":{"left":-1}},{"table":"orders","record":{"id":"1","item":"jam"}}]}"#, |client| {
     let reply = client.call(db::TransactRequest::default()
         .database("shop".into())
@@ -1203,6 +1246,53 @@ example!(db_readconversion_1, "db", "ReadConversion", r#"{"table":"shop/stock","
         .name("labels".into())).await?;
 });
 
+example!(db_storefile_1, "db", "StoreFile", r#"{"table":"field/jobs","field":"report","name":"report.txt","content":"RG9uZQ=="}"#, |client| {
+    let reply = client.call(db::StoreFileRequest::default()
+        .table("field/jobs".into())
+        .field("report".into())
+        .name("report.txt".into())
+        .content(wire::Bytes(b"Done".to_vec()))).await?;
+});
+
+example!(db_beginupload_1, "db", "BeginUpload", r#"{"table":"field/jobs","field":"report","name":"film.mp4","size":15000000}"#, |client| {
+    let reply = client.call(db::BeginUploadRequest::default()
+        .table("field/jobs".into())
+        .field("report".into())
+        .name("film.mp4".into())
+        .size(15000000)).await?;
+});
+
+example!(db_finishupload_1, "db", "FinishUpload", r#"{"table":"field/jobs","id":"08af2ec4-5684-480f-abcf-282cd1300ecf"}"#, |client| {
+    let reply = client.call(db::FinishUploadRequest::default()
+        .table("field/jobs".into())
+        .id("08af2ec4-5684-480f-abcf-282cd1300ecf".into())).await?;
+});
+
+example!(db_readfile_1, "db", "ReadFile", r#"{"table":"field/jobs","id":"1","file":"08af2ec4-5684-480f-abcf-282cd1300ecf"}"#, |client| {
+    let reply = client.call(db::ReadFileRequest::default()
+        .table("field/jobs".into())
+        .id("1".into())
+        .file("08af2ec4-5684-480f-abcf-282cd1300ecf".into())).await?;
+});
+
+example!(db_history_1, "db", "History", r#"{"table":"field/jobs","op":"delete"}"#, |client| {
+    let reply = client.call(db::HistoryRequest::default()
+        .table("field/jobs".into())
+        .op("delete".into())).await?;
+});
+
+example!(db_undelete_1, "db", "Undelete", r#"{"table":"field/jobs","id":"2"}"#, |client| {
+    let reply = client.call(db::UndeleteRequest::default()
+        .table("field/jobs".into())
+        .id("2".into())).await?;
+});
+
+example!(db_erase_1, "db", "Erase", r#"{"table":"blog/tags","id":"2"}"#, |client| {
+    let reply = client.call(db::EraseRequest::default()
+        .table("blog/tags".into())
+        .id("2".into())).await?;
+});
+
 example!(db_sql_1, "db", "Sql", r#"{"sql":"SELECT 3 * $price AS total","params":{"price":4}}"#, |client| {
     let reply = client.call(db::SqlRequest::default()
         .sql("SELECT 3 * $price AS total".into())
@@ -1212,6 +1302,15 @@ example!(db_sql_1, "db", "Sql", r#"{"sql":"SELECT 3 * $price AS total","params":
 example!(db_readworkbook_1, "db", "ReadWorkbook", r#"{"content":"UEsDBBQAAAAIAAAAIVihD2yldwAAAKgAAAALAAAAX3JlbHMvLnJlbHNdzkEOwiAQheGrNByg07hwYaArN26NF0AcCikwZJjGentZVpd/8vLl6TsmK5FKC7G2WR9zuL2MYjU8PhWNCiL1AtBcwGzbSBXLnpMnzlZ68gLkfXR4JbdlLAKnaToDH/m/RZctLyhG7QnexOuTaB07qmDW8HvsC1BLAwQUAAAACAAAACFYC/Le9S8AAABAAAAADwAAAHhsL3dvcmtib29rLnhtbLMpzy/KTsrPz7azKc5ITS0phtIKeYm5qbZKjkoKRVaZKbZKRUr6djb6MCX6cF0AUEsDBBQAAAAIAAAAIVhgXPhfdwAAAKQAAAAaAAAAeGwvX3JlbHMvd29ya2Jvb2sueG1sLnJlbHNVzjEOwjAMheGrVDlAXTEwoKQTCyviAlFwmogmjmwj6O2bCZXxf8OnZ++4es1UJeUmsz3mcHs6w2Z4bA2dSartAiAhYfEyUsP6LWskLl578gIUYw54pfAuWBVO03QGPvLwIX5JQtSOel5QnflNAn7soIHZwv+pHVBLAwQUAAAACAAAACFYuq9e308AAACgAAAAEwAAAHhsL3dvcmtzaGVldHMvYS54bWyzKc8vyi7OSE0tsbMBUy6JJYl2NkX55XY2yQoltkrFJUVKdjZldnmJuak2+mV2NvrJaDKJ6QgJfbBGTN2OKYkIzSABYzM0PfpItusjHAUAUEsBAhQDFAAAAAgAAAAhWKEPbKV3AAAAqAAAAAsAAAAAAAAAAAAAAIABAAAAAF9yZWxzLy5yZWxzUEsBAhQDFAAAAAgAAAAhWAvy3vUvAAAAQAAAAA8AAAAAAAAAAAAAAIABoAAAAHhsL3dvcmtib29rLnhtbFBLAQIUAxQAAAAIAAAAIVhgXPhfdwAAAKQAAAAaAAAAAAAAAAAAAACAAfwAAAB4bC9fcmVscy93b3JrYm9vay54bWwucmVsc1BLAQIUAxQAAAAIAAAAIVi6r17fTwAAAKAAAAATAAAAAAAAAAAAAACAAasBAAB4bC93b3Jrc2hlZXRzL2EueG1sUEsFBgAAAAAEAAQA/wAAACsCAAAAAA=="}"#, |client| {
     let reply = client.call(db::ReadWorkbookRequest::default()
         .content(wire::Bytes(b"PK\x03\x04\x14\x00\x00\x00\x08\x00\x00\x00!X\xa1\x0fl\xa5w\x00\x00\x00\xa8\x00\x00\x00\x0b\x00\x00\x00_rels/.rels]\xceA\x0e\xc2 \x10\x85\xe1\xab4\x1c\xa0\xd3\xb8pa\xa0+7n\x8d\x17@\x1c\n)0d\x98\xc6z{YV\x97\x7f\xf2\xf2\xe5\xe9;&+\x91J\x0b\xb1\xb6Y\x1fs\xb8\xbd\x8cb5<>\x15\x8d\n\"\xf5\x02\xd0\\\xc0l\xdbH\x15\xcb\x9e\x93\'\xceVz\xf2\x02\xe4}tx%\xb7e,\x02\xa7i:\x03\x1f\xf9\xbfE\x97-/(F\xed\t\xde\xc4\xeb\x93h\x1d;\xaa`\xd6\xf0{\xec\x0bPK\x03\x04\x14\x00\x00\x00\x08\x00\x00\x00!X\x0b\xf2\xde\xf5/\x00\x00\x00@\x00\x00\x00\x0f\x00\x00\x00xl/workbook.xml\xb3)\xcf/\xcaN\xca\xcf\xcf\xb6\xb3)\xceHM-)\x86\xd2\ny\x89\xb9\xa9\xb6J\x8eJ\nEV\x99)\xb6JEJ\xfav6\xfa0%\xfap]\x00PK\x03\x04\x14\x00\x00\x00\x08\x00\x00\x00!X`\\\xf8_w\x00\x00\x00\xa4\x00\x00\x00\x1a\x00\x00\x00xl/_rels/workbook.xml.relsU\xce1\x0e\xc20\x0c\x85\xe1\xabT9@]10\xa0\xa4\x13\x0b+\xe2\x02Qp\x9a\x88&\x8el#\xe8\xed\x9b\t\x95\xf1\x7f\xc3\xa7g\xef\xb8z\xcdT%\xe5&\xb3=\xe6p{:\xc3fxl\r\x9dI\xaa\xed\x02 !a\xf12R\xc3\xfa-k$.^{\xf2\x02\x14c\x0ex\xa5\xf0.X\x15N\xd3t\x06>\xf2\xf0!~IB\xd4\x8ez^P\x9d\xf9M\x02~\xec\xa0\x81\xd9\xc2\xff\xa9\x1dPK\x03\x04\x14\x00\x00\x00\x08\x00\x00\x00!X\xba\xaf^\xdfO\x00\x00\x00\xa0\x00\x00\x00\x13\x00\x00\x00xl/worksheets/a.xml\xb3)\xcf/\xca.\xceHM-\xb1\xb3\x01S.\x89%\x89v6E\xf9\xe5v6\xc9\n%\xb6J\xc5%EJv6evy\x89\xb9\xa96\xfaev6\xfa\xc9h2\x89\xe9\x08\t}\xb0FL\xdd\x8e)\x89\x08\xcd \x01c34=\xfaH\xb6\xeb#\x1c\x05\x00PK\x01\x02\x14\x03\x14\x00\x00\x00\x08\x00\x00\x00!X\xa1\x0fl\xa5w\x00\x00\x00\xa8\x00\x00\x00\x0b\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x01\x00\x00\x00\x00_rels/.relsPK\x01\x02\x14\x03\x14\x00\x00\x00\x08\x00\x00\x00!X\x0b\xf2\xde\xf5/\x00\x00\x00@\x00\x00\x00\x0f\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x01\xa0\x00\x00\x00xl/workbook.xmlPK\x01\x02\x14\x03\x14\x00\x00\x00\x08\x00\x00\x00!X`\\\xf8_w\x00\x00\x00\xa4\x00\x00\x00\x1a\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x01\xfc\x00\x00\x00xl/_rels/workbook.xml.relsPK\x01\x02\x14\x03\x14\x00\x00\x00\x08\x00\x00\x00!X\xba\xaf^\xdfO\x00\x00\x00\xa0\x00\x00\x00\x13\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x01\xab\x01\x00\x00xl/worksheets/a.xmlPK\x05\x06\x00\x00\x00\x00\x04\x00\x04\x00\xff\x00\x00\x00+\x02\x00\x00\x00\x00".to_vec()))).await?;
+});
+
+example!(db_exportrecord_1, "db", "ExportRecord", r#"{"table":"blog/tags","id":"2"}"#, |client| {
+    let mut items = client.stream(db::ExportRecordRequest::default()
+        .table("blog/tags".into())
+        .id("2".into())).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
 });
 
 example!(dns_query_1, "dns", "Query", r#"{"name":"example.com","type":"MX"}"#, |client| {

@@ -78,7 +78,13 @@ fn only_the_record_endpoints_are_open_to_end_users() {
             "Search",
             "WatchPage",
             "Get",
-            "Transact"
+            "Transact",
+            "StoreFile",
+            "BeginUpload",
+            "FinishUpload",
+            "ReadFile",
+            "History",
+            "Undelete",
         ]
     );
     assert!(as_user::<SetRulesRequest>(&owned(), "ann", json!({"read": "true"})).unwrap_err().is(&CLOSED));

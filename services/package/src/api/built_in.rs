@@ -28,7 +28,7 @@ pub(super) const GRANTABLE: &[(&str, &str)] = &[
     ("cron", "Delete Jobs Pause Resume RotateSecret Runs Trigger"),
     ("crypto", "History News Price Quote Symbols"),
     ("currency", "Codes Convert History Rates"),
-    ("db", "Aggregate Batch ConfigureSearch ConfigureTable Convert Count Create CreateIndex Delete DeleteWhere DescribeDatabase DescribeTable DropDatabase DropIndex DropTable Explain ExportDatabase Get Import ListDatabases ListTables Read ReadConversion ReadRules ReadWorkbook RecordMigration RenameTable Search Sql Transact Truncate TryRule Update ValidateRecords Watch WatchPage"),
+    ("db", "Aggregate Batch BeginUpload ConfigureSearch ConfigureTable Convert Count Create CreateIndex Delete DeleteWhere DescribeDatabase DescribeTable DropDatabase DropIndex DropTable Erase Explain ExportDatabase ExportRecord FinishUpload Get History Import ListDatabases ListTables Read ReadConversion ReadFile ReadRules ReadWorkbook RecordMigration RenameTable Search Sql StoreFile Transact Truncate TryRule Undelete Update ValidateRecords Watch WatchPage"),
     ("dns", "Query Whois"),
     ("email", "Messages Outbox Parse Send Status Unsuppress Validate"),
     ("emoji", "Demojize Describe Find Flag List Print Random Search Strip"),

@@ -155,6 +155,8 @@ fn of_history(mut service: Service) -> Service {
     example::<EraseRequest>(service, "Erase a record", json!({"table": "blog/tags", "id": "2"}), json!({}))
 }
 
-const FILE_ID: &str = "00000000-0000-0000-0000-000000000000";
-const UPLOAD_ID: &str = "00000000-0000-0000-0000-000000000001";
-const UPLOAD_LINK: &str = "";
+const FILE_ID: &str = "08af2ec4-5684-480f-abcf-282cd1300ecf";
+const UPLOAD_ID: &str = "b6fce831-f0fc-42a9-b252-894f48125e4d";
+const UPLOAD_LINK: &str = "http://localhost:8080/record-uploads/sn2g3kKnY35H1FbtPvho2cn2xCuU/\
+    865fe663f397a5d7997a4d0ccba68dc1/field/b9f9028cf3f2fbd6/b6fce831-f0fc-42a9-b252-894f48125e4d/film.mp4\
+    ?expires=86400&signature=Du4JNSg18mcmeUOPhKn1mMfcTmZdEv5sD9PeD4YdR-E";

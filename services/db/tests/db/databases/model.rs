@@ -33,6 +33,8 @@ struct Model {
     broken: Vec<(Key, Broken)>,
     /// How many such violations have been repaired before their commits.
     repaired: usize,
+    /// The records that the current transaction has created.
+    created: BTreeSet<Key>,
 }
 
 /// A table and an id.
@@ -44,6 +46,8 @@ enum Broken {
     Unique(Value),
     /// The record's field refers to this missing record.
     Reference(String, Key),
+    /// The record's field refers to this record, which the user could not read before the write.
+    Hidden(String, Key, String),
     /// The record is deleted, and this table restricts it.
     Restriction(String),
 }
@@ -66,13 +70,12 @@ fn random_tables(dice: &mut Dice) -> Value {
         tables[table] = json!({"rules": rules, "fields": fields, "schema": schema});
         tables[table]["indexes"] = json!([{"fields": ["user"], "unique": true, "where": "n > 0"}]);
         let actions = ["restrict", "cascade", "unset"];
+        let mut to =
+            |table| json!({"table": table, "on_delete": dice.pick(&actions), "needs_read": dice.below(2) == 0});
         tables[table]["references"] = match table {
             "teams" => json!({}),
-            "members" => json!({"team": format!("teams {}", dice.pick(&actions))}),
-            _ => {
-                let [team, up] = ["teams", "tasks"].map(|to| format!("{to} {}", dice.pick(&actions)));
-                json!({"team": team, "up": up})
-            }
+            "members" => json!({"team": to("teams")}),
+            _ => json!({"team": to("teams"), "up": to("tasks")}),
         };
     }
     tables
@@ -115,8 +118,12 @@ impl Model {
     /// Returns the field, the table that it refers to and the action of each reference of a table.
     fn references(&self, table: &str) -> Vec<(String, String, String)> {
         let references = self.tables[table]["references"].as_object().unwrap().iter();
-        let split = references.map(|(field, text)| (field, text.as_str().unwrap().split_once(' ').unwrap()));
-        split.map(|(field, (to, action))| (field.clone(), to.into(), action.into())).collect()
+        let text = |value: &Value| value.as_str().unwrap().to_string();
+        references.map(|(field, to)| (field.clone(), text(&to["table"]), text(&to["on_delete"]))).collect()
+    }
+
+    fn may_read(&self, user: &str, key: &Key) -> bool {
+        self.records.contains_key(key) && self.shown(Some(user), key).is_ok()
     }
 
     /// Returns the key, field and target of each reference with this action to a missing record.
@@ -152,6 +159,12 @@ impl Model {
                         MISSING_REFERENCE,
                     )?;
                 }
+                Broken::Hidden(field, target, user) => {
+                    let rules = ["create", "update"].map(|op| self.tables[&key.0]["rules"][op].as_str().unwrap());
+                    let is_tested = rules.iter().all(|rule| rule.is_empty() || rule.contains(field));
+                    let remains = self.records.get(key).is_some_and(|record| record[field] == *target.1);
+                    need(!remains || (is_tested && self.may_read(user, target)), MISSING_REFERENCE)?;
+                }
                 Broken::Restriction(table) => {
                     let remains = self.dangling("restrict").iter().any(|(from, _, to)| from.0 == *table && to == key);
                     need(!remains, STILL_REFERENCED)?;
@@ -164,6 +177,7 @@ impl Model {
     /// Returns the records that the reply has if `returning` is set.
     fn transact(&mut self, user: Option<&str>, writes: &[Value], returning: bool) -> Result<Value, Reason> {
         let mut written = vec![];
+        self.created.clear();
         for write in writes {
             let (op, key) = self.select(user, write)?;
             self.check(|of, broken| *of == key && (user.is_some() || matches!(broken, Broken::Restriction(_))))?;
@@ -255,6 +269,17 @@ impl Model {
         if let Some(value) = taken.filter(|value| !self.holders(&key.0, value).is_empty()) {
             self.broken.push((key.clone(), Broken::Unique(value.clone())));
         }
+        for (field, to, _) in self.references(&key.0) {
+            let Some((user, id)) = user.zip(new[&field].as_str()).filter(|_| old[&field] != new[&field]) else {
+                continue;
+            };
+            let target = (to, id.to_string());
+            let is_checked = definition["references"][&field]["needs_read"] == true && !self.created.contains(&target);
+            if is_checked && self.records.contains_key(&target) && !self.may_read(user, &target) {
+                self.broken.push((key.clone(), Broken::Hidden(field, target, user.into())));
+            }
+        }
+        self.created.extend(held.is_none().then(|| key.clone()));
         self.records.insert(key.clone(), new.clone());
         for (from, field, to) in self.dangling("") {
             if from == key && old[&field] != new[&field] {
@@ -276,8 +301,8 @@ fn random_schemas_memberships_and_calls_agree_with_a_model() {
     let (mut outcomes, mut repaired) = (BTreeSet::new(), 0);
     for seed in 1..=10_u64 {
         let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let mut model =
-            Model { tables: random_tables(&mut dice), records: BTreeMap::new(), broken: vec![], repaired: 0 };
+        let (records, broken, created) = Default::default();
+        let mut model = Model { tables: random_tables(&mut dice), records, broken, repaired: 0, created };
         let s = with_schema(json!({"lookups": {"joined": "members.team where user == $user"}, "tables": model.tables}));
         for step in 0..150 {
             let user = (step > 30 && dice.below(3) > 0).then(|| dice.pick(&USERS));

@@ -267,6 +267,7 @@ fn a_negated_lookup_does_not_admit_an_anonymous_caller() {
 fn a_read_refuses_a_lookup_with_too_many_values_and_a_write_does_not() {
     let s = teams();
     write(&s, (0..2001).map(|n| create("teams", n, json!({"founder": "bob"}))));
+    s.ask::<SetRulesRequest>(json!({"table": "app/teams", "read": "id in $founded"})).unwrap();
     s.ask::<SetRulesRequest>(json!({"table": "app/tasks", "read": "team in $founded", "create": "team in $founded"}))
         .unwrap();
     refused(call::<ReadRequest>(&s, Some("bob"), json!({"table": "app/tasks"})), LOOKUP_TOO_LARGE, "");

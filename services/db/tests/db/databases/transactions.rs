@@ -150,9 +150,8 @@ fn a_transaction_over_a_limit_reports_that_limit_and_writes_nothing() {
 #[test]
 fn change_events_are_published_in_the_same_commit_as_the_write() {
     let rules = json!({"create": "true"});
-    let s = with_tables(
-        json!({"teams": {}, "tasks": {"topic": "t", "rules": rules, "references": {"team": "teams cascade"}}}),
-    );
+    let tasks = json!({"topic": "t", "rules": rules, "references": {"team": "teams cascade"}});
+    let s = with_tables(json!({"teams": {"rules": {"read": "true"}}, "tasks": tasks}));
     write(&s, [create("teams", "a", json!({}))]);
     transact(&s, Some("ann"), &[create("tasks", "1", json!({"team": "a"}))]).unwrap();
     write(&s, [update("tasks", "1", json!({"n": 1})), delete("teams", "a")]);
