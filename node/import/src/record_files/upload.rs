@@ -82,18 +82,16 @@ impl Uploads<'_> {
 
     /// Adds to a refusal of a record which of its files the folder lacks, if the refusal is about that file.
     pub fn explain(&self, why: &str, record: &Record) -> String {
-        let mut files = record.values().flat_map(items).filter(|file| file["name"].is_string());
         // tidy: text because this only replaces an id in the message by the name of its file.
-        let file = files.find(|file| file["id"].as_str().is_some_and(|id| why.contains(&format!("the file {id} "))));
-        let Some((file, path)) = file.and_then(|file| Some((file, path_in(&self.folder, file)?))) else {
-            return why.into();
-        };
-        let field = why.split_once(':').unwrap_or_default().0;
-        format!(
-            "{field}: the database does not have the file {}, and {} is missing",
-            text(file, "name"),
-            path.display()
-        )
+        let is_named = |id: &str| why.contains(&format!("the file {id} "));
+        for (field, value) in record {
+            let file = items(value).iter().find(|file| file["id"].as_str().is_some_and(is_named));
+            if let Some((file, path)) = file.and_then(|file| Some((file, path_in(&self.folder, file)?))) {
+                let (name, path) = (text(file, "name"), path.display());
+                return format!("{field}: the database does not have the file {name}, and {path} is missing");
+            }
+        }
+        why.into()
     }
 
     fn path_of(&self, file: &Value) -> Option<PathBuf> {
@@ -135,15 +133,18 @@ impl Uploads<'_> {
     /// `first` makes the call that decides the file's id.
     async fn send(&self, first: &Client, upload: &Upload<'_>, size: u64) -> Result<Value, Failure> {
         let mut request = json!({ "table": upload.table, "field": upload.field, "name": upload.given["name"] });
-        if size <= STORED_BYTES_MAX {
+        let id = if size <= STORED_BYTES_MAX {
             request["content"] = json!(wire::Bytes(fs::read(upload.path).map_err(|why| unreadable(upload, why))?));
-            return Ok(first.call_json("db", "StoreFile", &request).await?["file"].take());
-        }
-        let file = File::open(upload.path).map_err(|why| unreadable(upload, why))?;
-        request["size"] = size.into();
-        let begun = first.call_json("db", "BeginUpload", &request).await?;
-        link::send(self.target, &text(&begun, "url"), &file, size).await?;
-        let request = json!({ "table": upload.table, "id": begun["id"] });
+            first.call_json("db", "StoreFile", &request).await?["file"]["id"].take()
+        } else {
+            let file = File::open(upload.path).map_err(|why| unreadable(upload, why))?;
+            request["size"] = size.into();
+            let mut begun = first.call_json("db", "BeginUpload", &request).await?;
+            link::send(self.target, &text(&begun, "url"), &file, size).await?;
+            begun["id"].take()
+        };
+        // A repeated `StoreFile` gets its first reply even if the file is gone, which only this call finds out.
+        let request = json!({ "table": upload.table, "id": id });
         Ok(self.client.call_json("db", "FinishUpload", &request).await?["file"].take())
     }
 }

@@ -1,6 +1,6 @@
 //! The definitions of databases and tables, in the shape of `db.SetSchema`.
 
-use super::features::{FileField, Numbering, TableHistory};
+use super::features::{FileField, Numbering, TableHistory, same};
 use super::kind::normal;
 use crate::document::{Document, Field, Map, Object, documents};
 use crate::error::{Result, invalid};
@@ -132,6 +132,30 @@ impl Table {
     /// Gives the keys of `fields` the names that they have after this table's renames.
     pub(crate) fn with_current_keys<T: Clone>(&self, fields: &Map<T>) -> Map<T> {
         fields.iter().map(|(name, value)| (self.current(name).into(), value.clone())).collect()
+    }
+
+    /// Returns the unique indexes that `db` adds for the table's numbers.
+    pub(crate) fn number_indexes(&self) -> Vec<Index> {
+        let key = |name: &str| {
+            let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.starts_with(char::is_numeric);
+            if is_word { name.into() } else { format!("`{}`", name.replace('`', "``")) }
+        };
+        let index = |(field, numbering): (&String, &Numbering)| Index {
+            fields: Vec::from_iter(numbering.fields().chain([field.as_str()]).map(key)).into(),
+            unique: true.into(),
+            ..Index::default()
+        };
+        self.numbers.iter().map(index).collect()
+    }
+
+    pub(crate) fn is_number(&self, name: &str) -> bool {
+        self.numbers.keys().any(|field| self.current(field) == self.current(name))
+    }
+
+    /// Returns whether the `per` of a number or the `same` of a reference has this name.
+    pub(crate) fn groups_by(&self, name: &str) -> bool {
+        self.numbers.values().flat_map(Numbering::fields).any(|field| field == name)
+            || self.references.values().flat_map(same).any(|field| field == name)
     }
 
     /// Returns the rules for the table's records and for its history, each after what it lets an end user do.

@@ -1,7 +1,5 @@
 //! The `files`, `numbers` and `history` of a table's definition, and the object form of its references.
 
-use super::database::{Index, Table};
-use super::json_schema::strings;
 use super::kind::normal;
 use crate::document::documents;
 use serde_json::Value;
@@ -39,7 +37,7 @@ pub fn target(reference: &Value) -> String {
 
 /// Returns the fields in which both records of a reference must be equal. Each table resolves these names by itself.
 pub(crate) fn same(reference: &Value) -> Vec<String> {
-    strings(&reference["same"])
+    reference["same"].as_array().into_iter().flatten().filter_map(Value::as_str).map(String::from).collect()
 }
 
 impl FileField {
@@ -95,31 +93,5 @@ impl TableHistory {
     /// Returns whether both histories exist, and this one deletes entries that `other` keeps.
     pub(crate) fn is_shorter_than(&self, other: &TableHistory) -> bool {
         self.period().is_some_and(|period| Some(period) < other.period())
-    }
-}
-
-impl Table {
-    /// Returns the unique indexes that `db` adds for the table's numbers.
-    pub(crate) fn number_indexes(&self) -> Vec<Index> {
-        let key = |name: &str| {
-            let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_') && !name.starts_with(char::is_numeric);
-            if is_word { name.into() } else { format!("`{}`", name.replace('`', "``")) }
-        };
-        let index = |(field, numbering): (&String, &Numbering)| Index {
-            fields: Vec::from_iter(numbering.fields().chain([field.as_str()]).map(key)).into(),
-            unique: true.into(),
-            ..Index::default()
-        };
-        self.numbers.iter().map(index).collect()
-    }
-
-    pub(crate) fn is_number(&self, name: &str) -> bool {
-        self.numbers.keys().any(|field| self.current(field) == self.current(name))
-    }
-
-    /// Returns whether the `per` of a number or the `same` of a reference has this name.
-    pub(crate) fn groups_by(&self, name: &str) -> bool {
-        self.numbers.values().flat_map(Numbering::fields).any(|field| field == name)
-            || self.references.values().flat_map(same).any(|field| field == name)
     }
 }
