@@ -33,9 +33,9 @@ mod outcomes;
 #[cfg(test)]
 mod queue;
 mod ranges;
-mod registers;
 #[cfg(test)]
 mod record_files;
+mod registers;
 #[cfg(test)]
 mod relay;
 #[cfg(test)]

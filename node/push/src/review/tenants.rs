@@ -60,8 +60,11 @@ impl Check {
 
     /// Returns the id of each record that differs from its target, with the first field in which it does.
     pub fn broken(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.referrers.iter().filter_map(|(id, to, values)| {
-            let at = values.iter().zip(self.targets.get(to)?).position(|(own, other)| own != other)?;
+        // A record without the field belongs to no tenant.
+        let missing = digest(&Value::Null);
+        self.referrers.iter().filter_map(move |(id, to, values)| {
+            let at =
+                values.iter().zip(self.targets.get(to)?).position(|(own, other)| own != other || *own == missing)?;
             Some((id.as_str(), self.names[at].0.as_str()))
         })
     }

@@ -24,7 +24,9 @@ pub(super) const CONTENT: Bound =
     Bound::bytes(0, STORED_BYTES_MAX).refused(FILE_TOO_LARGE, "content: over 10 MiB, use BeginUpload");
 
 api_types! {
-    /// Store a file of up to 10 MiB for a file field. Put the `file` of the reply into a record within a day.
+    /// Store a file of up to 10 MiB for a file field.
+    ///
+    /// Put the `file` of the reply into a record within a day.
     pub struct StoreFileRequest {
         /// The name of the table, such as `field/jobs`.
         #[schemars(transform = NAMED.on())]
@@ -46,9 +48,10 @@ api_types! {
         pub file: JsonObject,
     }
 
-    /// Get a link to which a file of any size can be sent for a file field. Call `FinishUpload` afterwards.
+    /// Get a link to which a file of any size can be sent for a file field.
     ///
-    /// The link works like that of `space.Upload`, so a broken upload can be resumed. It is valid for a day.
+    /// The link works like that of `space.Upload`, so a broken upload can be resumed. It is valid for a day. Call
+    /// `FinishUpload` once the file has arrived.
     pub struct BeginUploadRequest {
         /// The name of the table, such as `field/jobs`.
         #[schemars(transform = NAMED.on())]
@@ -72,8 +75,9 @@ api_types! {
         pub url: String,
     }
 
-    /// Check a file that has been sent to the link of `BeginUpload`. Put the `file` of the reply into a record within a
-    /// day.
+    /// Check a file that has been sent to the link of `BeginUpload`.
+    ///
+    /// Put the `file` of the reply into a record within a day.
     pub struct FinishUploadRequest {
         /// The name of the table.
         #[schemars(transform = NAMED.on())]

@@ -18,7 +18,8 @@ api_types! {
         /// The id of the record, which may have been deleted. Leave it out for the changes of all records.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// Only the changes of this kind are returned: `create`, `update`, `delete` or `undelete`.
+        /// Only the changes of this kind are returned: `create`, `update`, `delete` or `undelete`. Without an `id`,
+        /// `delete` leaves out the deletions that have been undone.
         #[schemars(transform = ORDER.on())]
         pub op: String,
         /// The most changes to return. The default is 100.
@@ -57,7 +58,7 @@ api_types! {
         pub new: JsonObject,
     }
 
-    /// Bring back a deleted record from its table's history, with the records and references that its deletion removed.
+    /// Bring back a deleted record, with the records and references that its deletion removed.
     ///
     /// Everything comes back in one transaction, or nothing does. An end user must pass the table's rules for reading
     /// the history and for creating the record.
@@ -84,7 +85,7 @@ api_types! {
 
     /// Stream a record and all records that its deletion would delete, each with links to its files.
     ///
-    /// The items are not a consistent snapshot.
+    /// The items are not a consistent snapshot. Earlier versions and deleted records are left out: `History` has those.
     pub struct ExportRecordRequest {
         /// The name of the table, such as `field/customers`.
         #[schemars(transform = NAMED.on())]

@@ -130,6 +130,7 @@ pub fn service() -> Service {
         .row(&history::TALLY)
         .table(&history::PAST)
         .table(&history::REPLACED)
+        .table(&history::ERASED)
         .table(&postings::INDEXED)
         .row(&postings::FIRST_PENDING)
         .row(&postings::RESCORED)

@@ -17,7 +17,7 @@ pub use consume::*;
 pub use internal::*;
 pub use queue::*;
 #[doc(hidden)]
-pub use upgrades::{EraseEventsRequest, UpgradeEventsRequest};
+pub use upgrades::{EraseEventsRequest, ErasedRecord, UpgradeEventsRequest};
 
 use changes::PublishChangesRequest;
 use delivery::{DeliverRequest, DispatchRequest, EndDeliveryRequest, PeekRequest, PeekResponse, SettleRequest};

@@ -5,7 +5,8 @@ use wire::limits::Bound;
 
 const TABLE: Bound = Bound::bytes(0, 64);
 const ID: Bound = Bound::bytes(0, 256);
-const IDS: Bound = Bound::items(0, 1000).each(&ID);
+const VERSION: Bound = Bound::range(0, i64::MAX);
+const RECORDS: Bound = Bound::items(0, 1000);
 const ALTERATION: Bound = Bound::bytes(0, 512 << 10);
 
 wire::api_types! {
@@ -30,8 +31,18 @@ wire::api_types! {
         /// The name of the table, such as `shop/orders`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
-        /// The ids of the records.
-        #[schemars(transform = IDS.on())]
-        pub ids: Vec<String>,
+        /// The records.
+        #[schemars(transform = RECORDS.on())]
+        pub records: Vec<ErasedRecord>,
+    }
+
+    /// A record that has been erased.
+    pub struct ErasedRecord {
+        /// Its id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// Its last version. Later events with its id are those of another record.
+        #[schemars(transform = VERSION.on())]
+        pub version: i64,
     }
 }

@@ -6,16 +6,22 @@
 //! A declared trigger still gets the changes that wait for it. They end with the deletion, after which it has removed
 //! its own copies. Its dead letters would come after that deletion, so they are not replayed.
 
+use crate::api::ErasedRecord;
 use sdk::prelude::*;
 
-/// The time of the last event to which each erasure applies, by its table and the id of its record.
-pub static ERASED: Table<(String, String), Time> = Table::new("erased");
+/// The time and the version of the last event to which each erasure applies, by its table and the id of its record.
+pub static ERASED: Table<(String, String), (Time, i64)> = Table::new("erased");
 
 /// The most erasures that one command looks at to delete them.
 const FORGOTTEN_MAX: usize = 1000;
 
-pub fn add(tx: &mut Tx, table: &str, ids: &[String], until: Time) -> Result<()> {
-    ids.iter().try_for_each(|id| tx.put_at(&ERASED, &(table.into(), id.clone()), &until))
+pub fn add(tx: &mut Tx, table: &str, records: &[ErasedRecord], until: Time) -> Result<()> {
+    for ErasedRecord { id, version } in records {
+        let key = (table.to_string(), id.clone());
+        let version = tx.get_at(&ERASED, &key)?.map_or(*version, |(_, earlier)| earlier.max(*version));
+        tx.put_at(&ERASED, &key, &(until, version))?;
+    }
+    Ok(())
 }
 
 /// Deletes the erasures that apply only to events from before the `oldest` that is left, if any.
@@ -24,7 +30,7 @@ pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
     if oldest.is_none() && !stored.is_empty() {
         tx.delete_table(&ERASED);
     }
-    stored.iter().filter(|(_, until)| Some(*until) < oldest).try_for_each(|(key, _)| tx.delete_at(&ERASED, key))
+    stored.iter().filter(|(_, (until, _))| Some(*until) < oldest).try_for_each(|(key, _)| tx.delete_at(&ERASED, key))
 }
 
 pub fn table_of(message: &JsonObject) -> Option<String> {
@@ -36,7 +42,8 @@ pub fn applies(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool>
     let Some((table, id)) = table_of(message).zip(message.0.get("id").and_then(|id| id.as_str())) else {
         return Ok(false);
     };
-    Ok(rows.get_at(&ERASED, &(table, id.into()))? >= Some(at))
+    let version = message.0.get("version").and_then(|version| version.as_i64());
+    Ok(rows.get_at(&ERASED, &(table, id.into()))?.is_some_and(|(until, last)| at <= until && version <= Some(last)))
 }
 
 /// Removes the records from a message if they have been erased.

@@ -36,7 +36,7 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeEventsRequest) -> Result<LeaveResponse> 
 
 pub fn erase(tx: &mut Tx, req: EraseEventsRequest) -> Result<LeaveResponse> {
     let Some(log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
-    super::erasures::add(tx, &req.table, &req.ids, log.last)?;
+    super::erasures::add(tx, &req.table, &req.records, log.last)?;
     if let Some(dead) = dead_topic_of(&req.topic) {
         tx.send(req.topic(dead))?.or_parked();
     }

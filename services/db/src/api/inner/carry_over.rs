@@ -57,7 +57,9 @@ api_types! {
         pub value: i64,
     }
 
-    /// Raises the counters of a restored database, and records the erasures that it lacks. It erases nothing.
+    /// Raises the counters of a restored database, and records the erasures that it lacks.
+    ///
+    /// It erases nothing.
     pub struct CarryOverRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]

@@ -2,6 +2,7 @@
 
 use super::*;
 
+const DIGEST: Bound = Bound::bytes(0, 32);
 const MEDIA_TYPE: Bound = Bound::bytes(0, 255);
 
 api_types! {
@@ -11,6 +12,9 @@ api_types! {
         pub upload: BeginUploadRequest,
         /// The end user who uploads it. It is absent for an ordinary token.
         pub reader: Option<Reader>,
+        /// The SHA-256 of a file that has come with its request, so that its request id cannot be used for another.
+        #[schemars(transform = DIGEST.on())]
+        pub digest: Bytes,
     }
 
     /// Finds the object of a file.

@@ -4,11 +4,12 @@
 use super::schema::{Schema, Setter, TableSchema, catalog};
 use crate::api::BAD_RECORD;
 use crate::service::record::stored::Record;
+use crate::service::table::history;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
 use service_event::changes::{self, PublishChangesRequest};
 use service_event::fields::Alteration;
-use service_event::{EraseEventsRequest, News, PublishBatchRequest, UpgradeEventsRequest};
+use service_event::{EraseEventsRequest, ErasedRecord, News, PublishBatchRequest, UpgradeEventsRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An event omits the old and the new record if together they are larger than this.
@@ -30,8 +31,8 @@ pub struct Events {
     bytes: usize,
     /// The changes for declared triggers, by topic.
     changes: BTreeMap<String, Vec<Batch>>,
-    /// The ids of the erased records, by a topic that may have their events and by the full name of their table.
-    erased: BTreeMap<(String, String), Vec<String>>,
+    /// The erased records, by a topic that may have their events and by the full name of their table.
+    erased: BTreeMap<(String, String), Vec<ErasedRecord>>,
 }
 
 /// The changes of one message.
@@ -46,11 +47,13 @@ impl Events {
         Events { user: user.into(), on_behalf_of: String::new(), erases: false, by_topic, bytes: 0, changes, erased }
     }
 
-    /// Has the table's topics remove a record from its earlier events.
-    pub fn erase(&mut self, rows: &impl Read, schema: &Schema, table: &str, id: &str) {
-        for topic in topics(rows, schema, table) {
-            self.erased.entry((topic, format!("{}{table}", rows.key()))).or_default().push(id.into());
+    /// Hides what an id has held up to this version, from watchers and in the events of the table's topics.
+    pub fn erase(&mut self, tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), version: i64) -> Result<()> {
+        for topic in topics(tx, schema, table) {
+            let record = ErasedRecord::default().id(id.into()).version(version);
+            self.erased.entry((topic, format!("{}{table}", tx.key()))).or_default().push(record);
         }
+        history::erase(&mut tx.section(table), id, version)
     }
 
     pub fn add(
@@ -156,8 +159,8 @@ impl Events {
                 tx.send(PublishBatchRequest::default().topic(topic.clone()).events(events.to_vec()))?.or_parked();
             }
         }
-        for ((topic, table), ids) in self.erased {
-            tx.send(EraseEventsRequest::default().topic(topic).table(table).ids(ids))?.or_parked();
+        for ((topic, table), records) in self.erased {
+            tx.send(EraseEventsRequest::default().topic(topic).table(table).records(records))?.or_parked();
         }
         Ok(())
     }

@@ -141,7 +141,7 @@ fn of_history(mut service: Service) -> Service {
 
     let old = json!({"title": "Roof", "number": "WO-0002"});
     let change =
-        json!({"id": "2", "version": 3, "at": "1970-01-01T00:00:00Z", "via": "server", "op": "delete", "old": old});
+        json!({"id": "2", "version": 3, "at": "1970-01-01T00:00:00.02Z", "via": "server", "op": "delete", "old": old});
     let request = json!({"table": "field/jobs", "op": "delete"});
     service = example::<HistoryRequest>(service, "List the deleted records", request, json!({"changes": [change]}));
     service = example::<UndeleteRequest>(service, "Undo a deletion", job, json!({"version": 4, "records": 1}));

@@ -226,6 +226,7 @@ fn register_history(service: Service) -> Service {
         .row(&history_rows::STATE)
         .table(&history_rows::ENTRIES)
         .table(&history_rows::ORDER)
+        .table(&history_rows::DELETED)
         .table(&history_rows::DETACHED)
         .table(&history::removal::PURGES)
         .table(&cascade::ERASING)

@@ -21,6 +21,7 @@ use sdk::prelude::*;
 use sdk::public::Served;
 use sdk::{Audience, EndUser};
 use service_support_common::inner::call;
+use sha2::{Digest, Sha256};
 
 const UPLOAD_ERRORS: &[Reason] = &[
     BAD_TABLE,
@@ -69,7 +70,8 @@ pub fn register(service: Service) -> Service {
 async fn store(cx: Cx, user: Option<EndUser>, req: StoreFileRequest) -> Result<StoreFileResponse> {
     let StoreFileRequest { table, field, name, content } = req;
     let upload = BeginUploadRequest { table: table.clone(), field, name, size: content.0.len() as i64 };
-    let id = ask_to_reserve(&cx, user.as_ref(), upload).await?.id;
+    let digest = Bytes(Sha256::digest(&content.0).to_vec());
+    let id = ask_to_reserve(&cx, user.as_ref(), upload, digest).await?.id;
     let file = match ask_to_locate(&cx, user.as_ref(), &table, "", id.clone()).await {
         Err(error) if error.is(&NOT_FOUND) => return earlier_reply(&cx, table, id).await,
         located => located?,
@@ -82,7 +84,7 @@ async fn store(cx: Cx, user: Option<EndUser>, req: StoreFileRequest) -> Result<S
 }
 
 async fn begin(cx: Cx, user: Option<EndUser>, req: BeginUploadRequest) -> Result<BeginUploadResponse> {
-    let FileLocation { id, object, max_bytes, .. } = ask_to_reserve(&cx, user.as_ref(), req).await?;
+    let FileLocation { id, object, max_bytes, .. } = ask_to_reserve(&cx, user.as_ref(), req, Bytes::default()).await?;
     let url = call(&cx, OpenRecordFileRequest { name: object, max_bytes }).await?.url;
     Ok(BeginUploadResponse { id, url })
 }
@@ -107,8 +109,9 @@ async fn complete(cx: &Cx, is_of_end_user: bool, table: String, file: FileLocati
     let reads = cx.under(" reads");
     let mut object = piece(&reads, &file.object, i64::MAX).await?.ok_or_else(incomplete)?;
     if is_of_end_user && !file.is_confirmed && object.content_type.starts_with("image/") {
+        let name = file.object.rsplit('/').next().unwrap_or_default();
         let unreadable = |error: Error| match error.is_refusal() {
-            true => BAD_FILE.because(format!("the picture cannot be read: {}", error.detail)),
+            true => BAD_FILE.because(format!("the picture {name} cannot be read: {}", error.detail)),
             false => error,
         };
         let strip = StripRecordFileRequest { name: file.object.clone() };
@@ -139,10 +142,15 @@ async fn piece(cx: &Cx, object: &str, at: i64) -> Result<Option<Served>> {
     }
 }
 
-async fn ask_to_reserve(cx: &Cx, user: Option<&EndUser>, upload: BeginUploadRequest) -> Result<FileLocation> {
+async fn ask_to_reserve(
+    cx: &Cx,
+    user: Option<&EndUser>,
+    upload: BeginUploadRequest,
+    digest: Bytes,
+) -> Result<FileLocation> {
     access::table(user, upload.table.clone())?;
     let reader = user.map(|user| access::reader(user).ip(user.ip.clone()));
-    let reserved = call(cx, ReserveFileRequest { upload, reader }).await;
+    let reserved = call(cx, ReserveFileRequest { upload, reader, digest }).await;
     reserved.map_err(|error| if user.is_some() { hide_table(error) } else { error })
 }
 
@@ -162,7 +170,7 @@ fn file_field<'a>(table: &'a TableSchema, field: &str) -> Result<&'a FileField> 
     table.files.get(table.declared.current(field)).ok_or_else(missing)
 }
 
-fn reserve(tx: &mut Tx, ReserveFileRequest { upload, reader }: ReserveFileRequest) -> Result<FileLocation> {
+fn reserve(tx: &mut Tx, ReserveFileRequest { upload, reader, .. }: ReserveFileRequest) -> Result<FileLocation> {
     let BeginUploadRequest { table, field, name, size } = upload;
     let schema = catalog::load_for(tx, &table)?;
     let table = catalog::defined(tx, &schema, &table)?;

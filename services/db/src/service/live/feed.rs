@@ -70,17 +70,20 @@ struct Examiner<'a> {
 }
 
 impl Examiner<'_> {
-    /// Returns whether an end user is asking for a change from before their stream was opened. They must not see
-    /// content that has since been edited, hidden or deleted, so earlier record versions are neither sent nor tested
-    /// against their query.
-    fn is_replay(&self, change: &Logged) -> bool {
-        self.filter.bindings.reader.is_some() && change.version <= self.filter.opened
+    /// Returns whether the earlier versions of a change's record must be neither sent nor tested against the query.
+    /// That holds for an erased record, and for an end user who asks for a change from before their stream was opened.
+    /// They must not see content that has since been edited, hidden or deleted.
+    fn hides_past(&self, change: &Logged) -> Result<bool> {
+        let is_replay = self.filter.bindings.reader.is_some() && change.version <= self.filter.opened;
+        Ok(is_replay || history::is_erased(self.view, &change.id, change.version)?)
     }
 
     fn effect(&self, change: &Logged) -> Result<Effect> {
-        let condition = if self.is_replay(change) { &self.rule } else { &self.query };
         let before = match change.op.as_str() {
-            "update" | "delete" => history::before(self.view, change.version)?.map(|old| self.test(condition, &old)),
+            "update" | "delete" => {
+                let condition = if self.hides_past(change)? { &self.rule } else { &self.query };
+                history::before(self.view, change.version)?.map(|old| self.test(condition, &old))
+            }
             _ => Some(Ok(false)),
         };
         let effect = match change.op.as_str() {
@@ -95,7 +98,7 @@ impl Examiner<'_> {
         if record.as_ref().is_none_or(|current| current.version != change.version) {
             self.charge(record.as_ref().map_or(0, |current| current.json.len()));
             let Some(past) = history::past(self.view, change.version)? else { return Ok(Effect::default()) };
-            if !self.is_replay(change) {
+            if !self.hides_past(change)? {
                 record = Some(past);
             } else if !self.test(&self.rule, &past)? {
                 record = None;

@@ -21,6 +21,8 @@ pub static TALLY: Row<Tally> = Row::new("history");
 pub static PAST: Table<i64, Record> = Table::new("past").large().expiring();
 /// The entries of the history, keyed by the version of the change that replaced the record.
 pub static REPLACED: Table<i64, Replaced> = Table::new("replaced").expiring();
+/// The version up to which the past of each erased id is hidden. A row lasts as long as that past can.
+pub static ERASED: Table<String, i64> = Table::new("past_erased").expiring();
 
 pub const KEPT_FOR: Duration = Duration::from_secs(86_400);
 /// How often a watcher asks again for the history to be kept.
@@ -108,6 +110,18 @@ pub fn past(view: &View, version: i64) -> Result<Option<Record>> {
     let Some(row) = view.get_at(&PAST, &version)? else { return Ok(None) };
     let record = row.upgraded_if(&upgrades::of(view)?, |row, upgrade| row.version <= upgrade.version)?;
     Ok(Some(Record { version, ..record }))
+}
+
+/// Hides the records that an id has had up to this version. They still decide who is told of its deletion.
+pub fn erase(tx: &mut Tx, id: &str, version: i64) -> Result<()> {
+    if tx.get_at(&ERASED, &id.to_string())? >= Some(version) {
+        return Ok(());
+    }
+    tx.put_at_until(&ERASED, &id.to_string(), &version, tx.now().plus(KEPT_FOR))
+}
+
+pub fn is_erased(view: &View, id: &String, version: i64) -> Result<bool> {
+    Ok(!view.section_name().is_empty() && view.get_at(&ERASED, id)? >= Some(version))
 }
 
 pub fn clear(tx: &mut Tx) {

@@ -119,7 +119,12 @@ fn a_wrong_file_is_refused_by_name() {
     let app = App::new(tables());
     refused(app.store(Some("a"), "photos", "fake.jpg", PDF), BAD_FILE, "photos: fake.jpg has the type application/pdf");
     refused(app.store(Some("a"), "photos", "big.jpg", &[0; 5001]), FILE_TOO_LARGE, "photos: big.jpg has 5001 bytes");
-    refused(app.store(Some("a"), "photos", "cut.jpg", &PHOTO[..20]), BAD_FILE, "cannot be read");
+    refused(app.store(Some("a"), "photos", "cut.jpg", &PHOTO[..20]), BAD_FILE, "cut.jpg cannot be read");
+    refused(
+        app.store(Some("a"), "photos", "a.svg", b"<svg/>"),
+        BAD_FILE,
+        "image/svg+xml, but the field takes image/jpeg",
+    );
     refused(app.store(Some("a"), "title", "a.pdf", PDF), BAD_FILE, "title: is not a file field");
     refused(app.store(Some(""), "report", "a.pdf", PDF), NOT_ALLOWED, "");
 
@@ -144,9 +149,10 @@ fn a_user_can_use_only_their_own_uploads_and_the_files_that_they_may_read() {
     let foreign = || refused(transact(&app.db, Some("b"), &[job("2", "b", &report)]), INVALID_RECORD, "somebody else");
     foreign();
     let through_endpoint = json!({"database": "app", "writes": [job("2", "b", &report)], "on_behalf_of": "b"});
-    refused(app.db.ask::<TransactRequest>(through_endpoint), INVALID_RECORD, "somebody else");
+    refused(app.db.ask::<TransactRequest>(through_endpoint.clone()), INVALID_RECORD, "somebody else");
     transact(&app.db, Some("a"), &[job("1", "a", &report), job("copy", "a", &report)]).unwrap();
     foreign();
+    refused(app.db.ask::<TransactRequest>(through_endpoint), INVALID_RECORD, "somebody else");
 
     // A value that was stored before its field was declared opens nothing.
     transact(&app.db, Some("b"), &[create("jobs", "2", json!({"org": "b", "later": report}))]).unwrap();
@@ -160,6 +166,14 @@ fn a_user_can_use_only_their_own_uploads_and_the_files_that_they_may_read() {
     refused(read(Some("b"), "2"), NOT_FOUND, "");
     refused(read(Some("b"), "1"), NOT_FOUND, "");
     assert_eq!(read(Some("a"), "copy").unwrap().content.0, PDF);
+}
+
+#[test]
+fn one_upload_goes_into_several_records_that_their_writer_cannot_read() {
+    let app = App::new(json!({"jobs": {"files": {"report": {}}, "rules": {"create": "true"}}}));
+    let report = app.report(Some("a"));
+    transact(&app.db, Some("a"), &[job("1", "a", &report), job("2", "a", &report)]).unwrap();
+    refused(transact(&app.db, Some("a"), &[job("3", "a", &report)]), INVALID_RECORD, "somebody else");
 }
 
 #[test]
@@ -239,4 +253,25 @@ fn a_history_keeps_a_file_until_its_entry_expires_or_is_erased() {
     assert_eq!(app.stored().len(), 2);
     app.db.advance(DAY);
     assert_eq!(app.stored(), [app.linked(None, "1", "report")["id"].as_str().unwrap().to_string()].into());
+}
+
+#[test]
+fn a_file_comes_back_from_the_history_even_without_its_declaration() {
+    let mut declared = tables();
+    declared["jobs"]["history"] = json!({"keep": "1d", "read": "org == $user"});
+    let app = App::new(declared.clone());
+    let (first, second) = (app.report(Some("a")), app.report(Some("a")));
+    let replace = |file: &Value| transact(&app.db, Some("a"), &[update("jobs", "1", json!({"report": file}))]);
+    transact(&app.db, Some("a"), &[job("1", "a", &first)]).unwrap();
+    replace(&second).unwrap();
+    refused(transact(&app.db, Some("b"), &[job("2", "b", &first)]), INVALID_RECORD, "somebody else");
+    replace(&first).unwrap();
+
+    set_schema(&app.db, json!({"tables": {"jobs": {"history": {"keep": "1d"}}}})).unwrap();
+    write(&app.db, [delete("jobs", "1")]);
+    undelete(&app.db, None, "jobs", "1").unwrap();
+    set_schema(&app.db, json!({"tables": declared})).unwrap();
+    app.db.advance(2 * DAY);
+    assert_eq!(app.stored(), [first["id"].as_str().unwrap().to_string()].into());
+    assert!(app.linked(Some("a"), "1", "report")["url"].is_string());
 }

@@ -1,13 +1,12 @@
-//! Tests of the history of records, and of undoing and erasing with it.
+//! Tests of the history of records, and of undoing deletions with it.
 
 use super::*;
-use service_support_common::user_tables::EraseUserRequest;
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// A user is a firm. Deleting a customer deletes their jobs and those jobs' checks, and unsets them in notes.
-fn tables() -> Value {
+pub fn tables() -> Value {
     let table = |references: Value| {
         let own = "org == $user";
         let rules = json!({"read": own, "create": own, "update": own, "delete": own});
@@ -22,7 +21,7 @@ fn tables() -> Value {
 }
 
 /// The customer `c` of the firm `a` has this many jobs, each with one check, and a note.
-fn firm(jobs: usize) -> Sandbox {
+pub fn firm(jobs: usize) -> Sandbox {
     let s = with_tables(tables());
     write(&s, [create("customers", "c", json!({"org": "a", "name": "Secret"}))]);
     write(&s, [create("notes", "n", json!({"org": "a", "customer": "c"}))]);
@@ -54,7 +53,7 @@ pub fn changes(s: &Sandbox, user: Option<&str>, table: &str, id: &str) -> Vec<Re
     }
 }
 
-fn ops(s: &Sandbox, user: Option<&str>, table: &str, id: &str) -> String {
+pub fn ops(s: &Sandbox, user: Option<&str>, table: &str, id: &str) -> String {
     Vec::from_iter(changes(s, user, table, id).into_iter().map(|change| change.op)).join(" ")
 }
 
@@ -228,84 +227,10 @@ fn entries_stay_without_their_declaration_until_they_expire_and_then_leave_no_ro
     assert_eq!(ops(&s, None, "jobs", "5"), "delete create");
     s.advance(DAY);
     settle(&s);
-    let is_of_history =
-        |row: &String| ["entries", "order", "detached"].iter().any(|it| row.contains(&format!("history_{it}")));
+    let is_of_history = |row: &String| {
+        ["entries", "order", "deleted", "detached"].iter().any(|it| row.contains(&format!("history_{it}")))
+    };
     assert_eq!(Vec::from_iter(s.dump().into_iter().filter(is_of_history)), Vec::<String>::new());
-}
-
-#[test]
-fn an_erasure_reaches_records_that_were_deleted_or_brought_back_earlier() {
-    for is_deleted_first in [false, true] {
-        let s = firm(12);
-        write(&s, [create("customers", "d", json!({"org": "a"})), create("jobs", "x", json!({"customer": "d"}))]);
-        write(&s, [delete("jobs", "0"), delete("customers", "c")]);
-        undelete(&s, None, "customers", "c").unwrap();
-        write(&s, [delete("checks", "1"), delete("jobs", "2")]);
-        write(&s, is_deleted_first.then(|| delete("customers", "c")));
-
-        erase(&s, "customers", "c");
-        assert_eq!(
-            [ops(&s, None, "customers", ""), ops(&s, None, "jobs", ""), ops(&s, None, "checks", "")],
-            ["create", "create", ""]
-        );
-        assert_eq!([visible(&s, None, "jobs"), visible(&s, None, "notes")], ["x", "n"]);
-        refused(undelete(&s, None, "customers", "c"), NOT_FOUND, "");
-        let listed =
-            s.ask::<inner::ListErasuresRequest>(json!({"database": "app", "since": "1969-12-31T00:00:00Z"})).unwrap();
-        assert_eq!(Vec::from_iter(listed.erasures.iter().map(|it| (&*it.table, &*it.id))), [("customers", "c")]);
-    }
-}
-
-#[test]
-fn deleting_a_user_erases_even_if_their_record_is_gone() {
-    for is_deleted_first in [false, true] {
-        let mut of_users = tables();
-        of_users["customers"]["ids"] = "users".into();
-        let s = firm(2);
-        set_schema(&s, json!({"tables": of_users})).unwrap();
-        write(&s, is_deleted_first.then(|| delete("customers", "c")));
-        s.ask::<EraseUserRequest>(json!({"attempt": {"key": "c", "id": "c", "database": "app/"}})).unwrap();
-        settle(&s);
-        assert_eq!(["customers", "jobs", "checks"].map(|table| ops(&s, None, table, "")), [""; 3]);
-    }
-}
-
-#[test]
-fn an_erasure_hides_its_records_in_the_events_of_a_topic() {
-    let s = with_tables(json!({"customers": {"topic": "news"}}));
-    let topic = Sandbox::new(service_event::service());
-    write(&s, [create("customers", "c", json!({"name": "Secret"})), create("customers", "d", json!({"name": "Dora"}))]);
-    erase(&s, "customers", "c");
-    write(&s, [create("customers", "c", json!({"name": "Carl"}))]);
-    for message in s.sent() {
-        match message.request.get("events") {
-            Some(_) => drop(topic.ask::<service_event::PublishBatchRequest>(message.request).unwrap()),
-            None => drop(topic.ask::<service_event::EraseEventsRequest>(message.request).unwrap()),
-        }
-    }
-    let read = topic.ask::<service_event::ReadRequest>(json!({"topic": "news"})).unwrap().events;
-    let consumed =
-        topic.items(service_event::ConsumeRequest::default().topic("news".into()).offset(sdk::Time(-1))).unwrap();
-    for messages in [
-        Vec::from_iter(read.into_iter().map(|it| it.message)),
-        Vec::from_iter(consumed.into_iter().map(|it| it.message)),
-    ] {
-        let shown = messages
-            .iter()
-            .map(|message| json!(message))
-            .map(|it| json!([it["record"]["name"], it["old"], it["erased"]]));
-        let (erased, named) = (json!([null, null, true]), |name: &str| json!([name, null, null]));
-        assert_eq!(Vec::from_iter(shown), [erased.clone(), named("Dora"), erased, named("Carl")]);
-    }
-}
-
-#[test]
-fn an_export_has_each_record_that_a_deletion_would_reach() {
-    let s = firm(120);
-    let items = s.items(ExportRecordRequest::default().table("app/customers".into()).id("c".into())).unwrap();
-    let count = |table: &str| items.iter().filter(|item| item.table == table).count();
-    assert_eq!(["customers", "jobs", "checks", "notes"].map(count), [1, 120, 120, 0]);
-    refused(s.items(ExportRecordRequest::default().table("app/customers".into()).id("x".into())), NOT_FOUND, "");
 }
 
 #[test]
@@ -321,4 +246,61 @@ fn a_schema_warns_of_a_cascade_that_cannot_be_undone_and_a_history_prevents_trun
     refused(s.ask::<TruncateRequest>(json!({"table": "app/checks"})), TABLE_IN_USE, "DeleteWhere");
     shorter["checks"]["history"]["keep"] = "forever".into();
     refused(set_schema(&s, json!({"tables": shorter})), BAD_SCHEMA, "history.keep");
+}
+
+#[test]
+fn a_deletion_opens_no_history_by_removing_what_kept_a_user_out() {
+    let rules =
+        ["not any(checks.job, org == $user)", "count(checks.job) == 0", "customer.name == null", "not id in $banned"];
+    for rule in rules {
+        let mut guarded = tables();
+        guarded["jobs"]["history"]["read"] = format!("{rule} or $user == 'boss'").into();
+        let s = firm(1);
+        set_schema(&s, json!({"tables": guarded, "lookups": {"banned": "checks.job where org == $user"}})).unwrap();
+        assert_eq!(ops(&s, Some("a"), "jobs", "0"), "", "{rule}");
+        write(&s, [delete("customers", "c")]);
+        assert_eq!(
+            [ops(&s, Some("a"), "jobs", "0"), ops(&s, Some("boss"), "jobs", "0")],
+            ["", "delete create"],
+            "{rule}"
+        );
+    }
+}
+
+#[test]
+fn a_user_does_not_regain_a_protected_value_by_undoing_another_ones_deletion() {
+    let mut protected = tables();
+    protected["customers"]["fields"] = json!({"name": "server"});
+    let s = firm(0);
+    set_schema(&s, json!({"tables": protected})).unwrap();
+    transact(&s, Some("a"), &[delete("customers", "c")]).unwrap();
+    undelete(&s, Some("a"), "customers", "c").unwrap();
+    write(&s, [delete("customers", "c")]);
+    refused(undelete(&s, Some("a"), "customers", "c"), PROTECTED_FIELD, "name");
+}
+
+#[test]
+fn a_refused_undo_names_no_other_record_to_an_end_user() {
+    let s = firm(1);
+    write(&s, [delete("customers", "c"), create("checks", "0", json!({}))]);
+    let detail = undelete(&s, Some("a"), "customers", "c").unwrap_err().detail;
+    assert_eq!(detail, "a record of checks cannot come back with it: already_exists");
+}
+
+#[test]
+fn a_cascade_of_records_with_long_vectors_takes_steps_that_fit() {
+    let mut with_vectors = tables();
+    with_vectors["jobs"]["vector"] = json!({"field": "v", "dimensions": 4096});
+    let s = with_tables(with_vectors);
+    let vector = Vec::from_iter((1..=4096).map(|n| 1.0 / f64::from(n)));
+    write(&s, [create("customers", "c", json!({}))]);
+    (0..24).for_each(|n| write(&s, [create("jobs", n, json!({"customer": "c", "v": vector}))]));
+    let deletion = json!({"apply": {"transaction": {"database": "app", "writes": [delete("customers", "c")]}}});
+    assert!(s.ask::<inner::ApplyErasureRequest>(deletion).unwrap().versions.is_empty(), "it goes on in steps");
+    settle(&s);
+    write(&s, [create("customers", "d", json!({})), create("jobs", "x", json!({"v": vector})), delete("jobs", "x")]);
+    undelete(&s, None, "jobs", "x").unwrap();
+    assert_eq!(visible(&s, None, "jobs"), "x");
+    let read = s.ask::<GetRequest>(json!({"table": "app/jobs", "id": "x", "fields": ["v"]})).unwrap();
+    assert_eq!(read.record.0["v"].as_array().unwrap().len(), 4096);
 }

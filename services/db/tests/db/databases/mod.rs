@@ -9,6 +9,7 @@ mod conversions;
 mod declared;
 mod declared_model;
 mod embeddings;
+mod erasures;
 mod events;
 mod exact_reads;
 mod field_types;

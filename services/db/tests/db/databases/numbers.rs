@@ -112,3 +112,14 @@ fn a_declaration_that_could_repeat_numbers_is_refused() {
     let misspelt = json!({"jobs": {"schema": closed, "numbers": {"number": {"per": ["orgg"]}}}});
     refused(set_schema(&s, json!({"tables": misspelt})), BAD_SCHEMA, "numbers.number.per: jobs has no field orgg");
 }
+
+#[test]
+fn a_numbered_record_always_has_the_fields_that_it_is_counted_by() {
+    let s = with_tables(jobs(yearly()));
+    refused(next(&s, None, json!({"title": "Roof"})), INVALID_RECORD, "org: is needed");
+    refused(import(&s, &[create("jobs", "1", json!({"number": "WO-1970-0001"}))]), INVALID_RECORD, "org: is needed");
+    let mut unset = jobs(yearly());
+    unset["orgs"] = json!({});
+    unset["jobs"]["references"] = json!({"org": "orgs unset"});
+    refused(set_schema(&s, json!({"tables": unset})), BAD_SCHEMA, "a deletion can unset jobs.org");
+}

@@ -60,17 +60,17 @@ fn a_reference_can_allow_hidden_targets() {
 #[test]
 fn both_ends_keep_the_same_value_for_every_writer() {
     let s = firms(same());
-    refused(transact(&s, None, &[job("b", "a")]), INVALID_RECORD, "customer: refers to a record of customers with");
+    refused(transact(&s, None, &[job("b", "a")]), INVALID_RECORD, "customer: refers to a record of customers,");
     let later = [job("b", "c"), create("customers", "c", json!({"org": "a"}))];
     refused(transact(&s, None, &later), INVALID_RECORD, "writes[0]: customer");
     write(&s, [job("a", "a")]);
 
     let (move_job, move_customer) =
         (update("jobs", "1", json!({"org": "b"})), update("customers", "a", json!({"org": "b"})));
-    refused(transact(&s, None, std::slice::from_ref(&move_job)), INVALID_RECORD, "another org");
+    refused(transact(&s, None, std::slice::from_ref(&move_job)), INVALID_RECORD, "the same org");
     refused(transact(&s, None, std::slice::from_ref(&move_customer)), INVALID_RECORD, "org: must equal");
     let unset = json!({"op": "update", "table": "jobs", "id": "1", "unset": ["org"]});
-    refused(transact(&s, None, &[unset]), INVALID_RECORD, "another org");
+    refused(transact(&s, None, &[unset]), INVALID_RECORD, "the same org");
     write(&s, [move_customer, move_job]);
 }
 
@@ -81,7 +81,7 @@ fn records_that_already_cross_firms_are_listed_and_can_be_edited() {
     set_schema(&s, schema(same())).unwrap();
     finish_builds(&s);
     let misfits = describe(&s).states.remove(1).misfits;
-    assert_eq!(misfits[0].problem, "customer: refers to a record of customers with another org");
+    assert_eq!(misfits[0].problem, "customer: refers to a record of customers, so both need the same org");
     write(&s, [update("jobs", "1", json!({"title": "Roof"})), update("jobs", "1", json!({"customer": "b"}))]);
 }
 
@@ -90,4 +90,14 @@ fn a_field_that_one_end_lacks_is_refused() {
     let mut schema = schema(same());
     schema["tables"]["customers"] = json!({"schema": {"properties": {"firm": {"type": "string"}}}});
     refused(set_schema(&with_tables(json!({})), schema), BAD_SCHEMA, "customer.same: customers has no field org");
+}
+
+#[test]
+fn a_value_that_both_ends_lack_or_can_lose_protects_nothing_and_is_refused() {
+    let s = firms(json!({"table": "customers", "same": ["ogr"]}));
+    refused(transact(&s, None, &[job("b", "a")]), INVALID_RECORD, "both need the same ogr");
+    let mut unset = schema(same());
+    unset["tables"]["orgs"] = json!({});
+    unset["tables"]["customers"]["references"] = json!({"org": "orgs unset"});
+    refused(set_schema(&s, unset), BAD_SCHEMA, "a deletion can unset customers.org");
 }

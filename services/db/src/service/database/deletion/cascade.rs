@@ -111,12 +111,12 @@ pub fn erase_remains(tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), er
     if eraser == Eraser::Call {
         tx.put_at(&ERASED, &(tx.now().0, (table.into(), id.into())), &())?;
     }
+    let last = TableState::load(&tx.read_section(table))?.head.version;
     if !schema.source.with_history.is_empty() {
-        let last = TableState::load(&tx.read_section(table))?.head.version;
         removal::begin_purge(tx, &(table.into(), (id.into(), last)), 0)?;
     }
     let mut events = Events::new("");
-    events.erase(tx, schema, table, id);
+    events.erase(tx, schema, (table, id), last)?;
     events.publish(tx)
 }
 

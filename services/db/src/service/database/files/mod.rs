@@ -91,6 +91,15 @@ pub fn object(folder: &str, id: &str, name: &str) -> String {
     format!("{folder}{id}/{}", if name == "." || name == ".." { "file" } else { &name })
 }
 
+/// Returns the ids of the files in `data` of which a record, or its history, is a holder.
+pub fn held_by(rows: &impl Read, record: &RecordKey, data: &Data) -> Result<Vec<String>> {
+    let mut found = vec![];
+    for id in ids_in(data) {
+        found.extend(rows.get_at(&HOLDERS, &(id.into(), record.clone()))?.map(|_| id.to_string()));
+    }
+    Ok(found)
+}
+
 /// Brings the holders in line with a change of a record. `added` are the files that the write may use, and `kept_by` is
 /// the version of the change if the history has an entry for it.
 pub fn follow(

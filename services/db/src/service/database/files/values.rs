@@ -2,13 +2,12 @@
 
 use super::{FILES, File, State, id_of, items};
 use crate::api::*;
-use crate::service::database::integrity::fields::Data;
+use crate::service::database::integrity::fields::{Data, invalid};
 use crate::service::database::schema::TableSchema;
 use crate::service::database::schema::file_fields::FileField;
 use sdk::prelude::*;
 use serde_json::Value;
 use std::borrow::Cow;
-use wire::BadField;
 
 /// Says whether the caller may put the file with this id into a record.
 pub type MayUse<'a> = &'a mut dyn FnMut(&Tx, &String, &File) -> Result<bool>;
@@ -31,9 +30,10 @@ pub fn match_operands(table: &TableSchema, old: Option<&Data>, write: &mut Cow<W
     }
 }
 
-/// Returns the item of a stored field that a given one stands for.
+/// Returns the item of a stored field that a given one stands for. That may be just its id.
 fn held<'a>(stored: Option<&'a Value>, given: &Value) -> Option<&'a Value> {
-    items(stored?).iter().find(|item| *item == given || id_of(item).is_some_and(|id| Some(id) == id_of(given)))
+    let id = given.as_str().or(id_of(given));
+    items(stored?).iter().find(|item| *item == given || (id.is_some() && id_of(item) == id))
 }
 
 /// Checks the changed file fields of a record, and gives them their stored form. Returns the ids of the added files.
@@ -100,7 +100,5 @@ fn take(tx: &mut Tx, (name, field): (&str, &FileField), id: &String, may_use: Ma
 }
 
 fn refusal(field: &str, problem: String) -> Error {
-    let error = INVALID_RECORD.because(format!("{field}: {problem}"));
-    let bad = BadField { field: field.into(), keyword: "files".into(), problem };
-    error.with_failed_at(|failed_at| failed_at.fields = vec![bad])
+    invalid(field, "files", problem)
 }

@@ -6,12 +6,18 @@
 pub mod removal;
 
 use super::integrity::fields::Data;
-use super::integrity::history_rows::{self, Action, Author, DETACHED, ENTRIES, Entry, Incarnation, ORDER, Parent};
+use super::integrity::history_rows::{
+    self, Action, Author, DELETED, DETACHED, ENTRIES, Entry, Incarnation, ORDER, Parent, Relation,
+};
 use super::integrity::references;
-use super::schema::{OnDelete, Setter, TableSchema};
+use super::schema::{OnDelete, Schema, Setter, TableSchema};
 use crate::service::record::stored;
+use crate::service::table::part;
 use sdk::prelude::*;
 use serde_json::Value;
+
+/// The most owners whose own owners are looked up for one deleted record.
+const ANCESTORS_MAX: usize = 16;
 
 /// A deletion, as far as it concerns one record.
 #[derive(Default)]
@@ -41,10 +47,11 @@ pub fn add(section: &mut Tx, table: &TableSchema, author: &Author, change: Chang
         },
         None => (print(old), print(new)),
     };
-    for parent in parents.iter().filter(|parent| parent.is_listed) {
-        section.put_at(&DETACHED, &(parent.key.clone(), (deletion.clone(), version)), incarnation)?;
-    }
     let entry = Entry { at: section.now(), author: author.clone(), action, old, new, deletion, parents };
+    entry.listings(version).try_for_each(|key| section.put_at(&DETACHED, &key, incarnation))?;
+    if action == Action::Delete {
+        section.put_at(&DELETED, &version, incarnation)?;
+    }
     section.put_at(&ENTRIES, &(incarnation.clone(), version), &entry)?;
     section.put_at(&ORDER, &version, incarnation).map(|()| true)
 }
@@ -58,16 +65,51 @@ fn differences(table: &TableSchema, data: &Data, other: &Data) -> Data {
 
 /// Returns the targets of the references that a record loses. `new` is absent if the record is deleted. Call this
 /// before the deletion removes anything.
-pub fn parents(rows: &impl Read, table: &TableSchema, old: &Data, new: Option<&Data>) -> Result<Vec<Parent>> {
+pub fn parents(
+    rows: &impl Read,
+    schema: &Schema,
+    table: &TableSchema,
+    (old, new): (&Data, Option<&Data>),
+) -> Result<Vec<Parent>> {
     let mut found = vec![];
-    for (field, to) in table.references.iter().filter(|(field, _)| new.is_none_or(|new| !new.contains_key(*field))) {
-        let Some(id) = old.get(field).and_then(Value::as_str) else { continue };
-        if let Some(created) = references::created_of(rows, to, id)? {
-            let is_listed = new.is_some() || to.on_delete == OnDelete::Cascade;
-            found.push(Parent { key: (to.table.clone(), (id.into(), created)), is_listed });
-        }
+    for (field, id) in references::changed(table, new, old) {
+        let to = &table.references[field];
+        let Some(created) = references::created_of(rows, to, id)? else { continue };
+        let is_owner = new.is_some() || to.on_delete == OnDelete::Cascade;
+        let relation = if is_owner { Relation::Owner } else { Relation::Other };
+        found.push(Parent { key: (to.table.clone(), (id.into(), created)), relation });
+    }
+    if new.is_none() {
+        add_ancestors(rows, schema, table, &mut found)?;
     }
     Ok(found)
+}
+
+/// Adds the owners of those owners whose history will not last as long as that of `table`.
+fn add_ancestors(rows: &impl Read, schema: &Schema, table: &TableSchema, found: &mut Vec<Parent>) -> Result<()> {
+    let keep = |table: &TableSchema| table.history.as_ref().map(|history| history.keep);
+    let mut next = 0;
+    while let Some(Parent { key: (name, (id, _)), relation }) =
+        found.get(next).filter(|_| next < ANCESTORS_MAX).cloned()
+    {
+        next += 1;
+        let owner = &schema.tables[&name];
+        let has_owners = owner.references.values().any(|to| to.on_delete == OnDelete::Cascade);
+        if relation == Relation::Other || !has_owners || keep(owner) >= keep(table) {
+            continue;
+        }
+        let Some(record) = part::record(&rows.read_section(&name), &id)? else { continue };
+        for (field, id) in references::changed(owner, None, &stored::object(&record.json)?) {
+            let to = &owner.references[field];
+            let created = references::created_of(rows, to, id)?.filter(|_| to.on_delete == OnDelete::Cascade);
+            let key = created.map(|created| (to.table.clone(), (id.to_string(), created)));
+            if let Some(key) = key.filter(|key| found.iter().all(|it| it.key != *key || it.relation == Relation::Other))
+            {
+                found.push(Parent { key, relation: Relation::Ancestor });
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Returns the references of a deleted record whose ids now belong to other records than at its deletion.

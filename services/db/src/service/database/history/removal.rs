@@ -7,7 +7,7 @@ use crate::api::inner::*;
 use crate::service::database::events::Events;
 use crate::service::database::files;
 use crate::service::database::integrity::history_rows::{
-    Action, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
+    self, Action, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
 };
 use crate::service::database::schema::{Schema, catalog};
 use crate::service::record::stored;
@@ -141,9 +141,7 @@ impl Step {
         self.bytes += entry.old.len() + entry.new.len();
         files::forget_entry(tx, &(table.into(), incarnation.clone()), *version, &stored::object(&entry.old)?)?;
         let mut section = tx.section(table);
-        for parent in entry.parents.iter().filter(|parent| parent.is_listed) {
-            section.delete_at(&DETACHED, &(parent.key.clone(), (entry.deletion.clone(), *version)))?;
-        }
+        history_rows::unlist(&mut section, *version, entry)?;
         section.delete_at(&ORDER, version)?;
         section.delete_at(&ENTRIES, key)
     }
@@ -163,7 +161,7 @@ impl Step {
             };
             match entry.action {
                 Action::Undelete(revived) => begin_purge(tx, &(table.clone(), (id.clone(), revived)), revived)?,
-                Action::Delete => events.erase(tx, schema, table, id),
+                Action::Delete => events.erase(tx, schema, (table, id), key.1)?,
                 Action::Create | Action::Update => {}
             }
             self.remove(tx, table, &key, &entry)?;

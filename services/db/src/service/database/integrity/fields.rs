@@ -199,3 +199,10 @@ pub fn protected(name: &str, why: &str) -> Error {
     let (error, rule) = (PROTECTED_FIELD.because(format!("{name}: {why}")), Some(format!("fields.{name}")));
     error.with_failed_at(|failed_at| failed_at.rule = rule)
 }
+
+/// Returns the refusal of a field's value, in the form that the JSON Schema's refusals have.
+pub fn invalid(field: &str, keyword: &str, problem: String) -> Error {
+    let error = INVALID_RECORD.because(format!("{field}: {problem}"));
+    let bad = wire::BadField { field: field.into(), keyword: keyword.into(), problem };
+    error.with_failed_at(|failed_at| failed_at.fields = vec![bad])
+}

@@ -20,6 +20,8 @@ pub static STATE: Row<State> = Row::new("history_state").large();
 pub static ENTRIES: Table<(Incarnation, i64), Entry> = Table::new("history_entries").large();
 /// The incarnation of each entry, by its version.
 pub static ORDER: Table<i64, Incarnation> = Table::new("history_order");
+/// Like [`ORDER`], for the deletions that have not been undone.
+pub static DELETED: Table<i64, Incarnation> = Table::new("history_deleted");
 /// The entries that have ended a `cascade` or `unset` reference, by its target, their deletion and their version.
 pub static DETACHED: Table<(RecordKey, (String, i64)), Incarnation> = Table::new("history_detached");
 
@@ -77,8 +79,28 @@ pub enum Action {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Parent {
     pub key: RecordKey,
-    /// Whether the entry is listed in [`DETACHED`] under this key.
-    pub is_listed: bool,
+    pub relation: Relation,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub enum Relation {
+    /// The parent's deletion would have deleted the record, or has unset the reference.
+    Owner,
+    /// An owner of an owner whose own history ends earlier. An erasure could not find the entry through that owner.
+    Ancestor,
+    Other,
+}
+
+impl Entry {
+    /// Returns the keys of the entry with this version in [`DETACHED`].
+    pub fn listings(&self, version: i64) -> impl Iterator<Item = (RecordKey, (String, i64))> {
+        self.parents.iter().filter_map(move |Parent { key, relation }| match relation {
+            Relation::Owner => Some((key.clone(), (self.deletion.clone(), version))),
+            // Without the id of its deletion, no undo finds it here.
+            Relation::Ancestor => Some((key.clone(), (String::new(), version))),
+            Relation::Other => None,
+        })
+    }
 }
 
 impl Action {
@@ -128,6 +150,14 @@ pub fn continues(section: &impl Read, later: &Incarnation, earlier: i64) -> Resu
         }
     }
     Ok(created == earlier)
+}
+
+/// Takes an entry out of the lists of deletions, because it is being undone or removed.
+pub fn unlist(section: &mut Tx, version: i64, entry: &Entry) -> Result<()> {
+    if entry.action == Action::Delete {
+        section.delete_at(&DELETED, &version)?;
+    }
+    entry.listings(version).try_for_each(|key| section.delete_at(&DETACHED, &key))
 }
 
 /// Records that the fields of the table in this section have changed after the version `last`.

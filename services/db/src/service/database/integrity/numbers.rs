@@ -4,7 +4,7 @@
 //! A *sequence* consists of the numbers with one format, one period and the same values in the `per` fields. It does
 //! not depend on the names of fields, so a rename keeps it. Its counter never falls, not even in a restore.
 
-use super::fields::{Data, protected};
+use super::fields::{Data, invalid, protected};
 use crate::api::MIGRATING;
 use crate::service::database::schema::numbering::{Number, Numbering};
 use crate::service::database::schema::{TableSchema, catalog};
@@ -73,6 +73,16 @@ pub fn assign(tx: &mut Tx, table: &TableSchema, new: &mut Data) -> Result<()> {
         number.counter = tx.get_at(&COUNTERS, &sequence)?.unwrap_or(0) + 1;
         tx.put_at(&COUNTERS, &sequence, &number.counter)?;
         new.insert(field.clone(), numbering.print(number).into());
+    }
+    Ok(())
+}
+
+/// Refuses a new record that lacks a field by which its numbers are counted. The unique index would not cover it.
+pub fn check_sequence(table: &TableSchema, new: &Data) -> Result<()> {
+    for (field, numbering) in &table.numbers {
+        if let Some(name) = numbering.per.iter().find(|name| value(new, name).is_none()) {
+            return Err(invalid(name, "required", format!("is needed, because {field} is counted by it")));
+        }
     }
     Ok(())
 }

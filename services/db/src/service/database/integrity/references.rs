@@ -20,6 +20,8 @@ use std::ops::ControlFlow;
 const PAGE: Budget = Budget { rows: 200, bytes: 512 << 10 };
 /// An estimate of what an entry of a history takes besides its record.
 const HISTORY_ENTRY_BYTES: usize = 1 << 10;
+/// The most bytes that one number of a vector takes in such an entry.
+const NUMBER_BYTES: usize = 24;
 
 /// Describes the first of a record's [`changed`] references whose target does not exist.
 pub fn dangling(rows: &impl Read, table: &TableSchema, old: Option<&Data>, new: &Data) -> Result<Option<String>> {
@@ -221,7 +223,8 @@ impl Plan<'_> {
                 bytes += 2 * record.json.len();
             }
             if table.history.is_some() {
-                bytes += record.json.len() + HISTORY_ENTRY_BYTES;
+                let dimensions = table.vector.as_ref().and_then(|vector| vector.dimensions).unwrap_or(0);
+                bytes += record.json.len() + dimensions * NUMBER_BYTES + HISTORY_ENTRY_BYTES;
             }
             if !table.files.is_empty() {
                 bytes += 4 * record.json.len();

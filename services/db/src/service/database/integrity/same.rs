@@ -1,6 +1,7 @@
-//! The `same` of a reference, which keeps both of its records within one tenant. A missing value equals null.
+//! The `same` of a reference, which keeps both of its records within one tenant. A record without the
+//! field belongs to no tenant, so it equals none.
 
-use super::fields::Data;
+use super::fields::{Data, invalid};
 use super::references;
 use crate::api::*;
 use crate::service::database::limits::RECORDS_MAX;
@@ -10,7 +11,6 @@ use crate::service::record::stored;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
-use wire::BadField;
 
 /// A reference that a write may have broken, from either of its ends.
 pub enum Suspect<'a> {
@@ -75,7 +75,7 @@ impl Suspect<'_> {
                 let Some(parent) = references::target(rows, to, target)? else { return Ok(()) };
                 budget.spend(0, parent.json.len())?;
                 let Some((_, name)) = difference(to, data, &stored::object(&parent.json)?) else { return Ok(()) };
-                Err(refusal(field, format!("refers to a record of {} with another {name}", to.table)))
+                Err(invalid(field, "same", format!("refers to a record of {}, so both need the same {name}", to.table)))
             }
             Suspect::Own(..) => Ok(()),
             Suspect::Referrers(child, field) => {
@@ -84,7 +84,7 @@ impl Suspect<'_> {
                 for record in references::referring(rows, (child, to), id, RECORDS_MAX + 1, budget)? {
                     if let Some((_, name)) = difference(to, &stored::object(&record.json)?, data) {
                         let why = format!("must equal that of the records in {} whose {field} is this one", child.name);
-                        return Err(refusal(name, why));
+                        return Err(invalid(name, "same", why));
                     }
                 }
                 Ok(())
@@ -94,11 +94,7 @@ impl Suspect<'_> {
 }
 
 fn difference<'a>(to: &'a Reference, child: &Data, parent: &Data) -> Option<&'a (String, String)> {
-    to.same.iter().find(|(own, theirs)| differs(child.get(own), parent.get(theirs)))
-}
-
-fn refusal(field: &str, problem: String) -> Error {
-    let error = INVALID_RECORD.because(format!("{field}: {problem}"));
-    let bad = BadField { field: field.into(), keyword: "same".into(), problem };
-    error.with_failed_at(|failed_at| failed_at.fields = vec![bad])
+    to.same
+        .iter()
+        .find(|(own, theirs)| child.get(own).is_none_or(Value::is_null) || differs(child.get(own), parent.get(theirs)))
 }

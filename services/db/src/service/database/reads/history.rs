@@ -3,7 +3,9 @@
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::access::{self, hide_table, not_allowed};
-use crate::service::database::integrity::history_rows::{ENTRIES, Entry, Incarnation, ORDER, STATE, State, Via};
+use crate::service::database::integrity::history_rows::{
+    DELETED, ENTRIES, Entry, Incarnation, ORDER, STATE, State, Via,
+};
 use crate::service::database::rules::{history_access, permissions};
 use crate::service::database::schema::{Schema, catalog};
 use crate::service::query::budget::Budget;
@@ -43,7 +45,7 @@ pub fn read(view: &View, req: HistoryRequest, reader: Option<&Reader>) -> Result
     let (mut page, mut left, mut place) = (HistoryResponse::default(), PAGE, parse_cursor(&req.cursor)?);
     let mut admission =
         Admission { schema: &schema, table: &name, reader, known: BTreeMap::new(), budget: RULE_BUDGET };
-    while let Some(((incarnation, version), entry)) = before(&section, &req.id, place)? {
+    while let Some(((incarnation, version), entry)) = before(&section, &req, place)? {
         let is_full = left.spend(1, entry.old.len() + entry.new.len()).is_err() || page.changes.len() == limit;
         if is_full || !admission.has_room() {
             return Ok(page.cursor(format!("{}.{}", place.0, place.1)));
@@ -67,8 +69,12 @@ fn parse_cursor(cursor: &str) -> Result<Place> {
     place.ok_or_else(|| BAD_CURSOR.because("cursor: not a cursor that this endpoint returned"))
 }
 
-/// Returns the entry before a place, in the history of the record `id` or, if that is empty, of the table.
-fn before(section: &View, id: &str, (created, version): Place) -> Result<Option<((Incarnation, i64), Entry)>> {
+/// Returns the entry before a place, in the history of the requested record or table.
+fn before(
+    section: &View,
+    HistoryRequest { id, op, .. }: &HistoryRequest,
+    (created, version): Place,
+) -> Result<Option<((Incarnation, i64), Entry)>> {
     if !id.is_empty() {
         let (first, end) = (((id.to_string(), 0), 0), ((id.to_string(), created), version));
         return if end <= first {
@@ -77,7 +83,8 @@ fn before(section: &View, id: &str, (created, version): Place) -> Result<Option<
             section.scan(&ENTRIES).from(&first).before(&end).backwards().first()
         };
     }
-    let Some((version, incarnation)) = section.scan(&ORDER).before(&version).backwards().first()? else {
+    let versions = if op == "delete" { &DELETED } else { &ORDER };
+    let Some((version, incarnation)) = section.scan(versions).before(&version).backwards().first()? else {
         return Ok(None);
     };
     let key = (incarnation, version);

@@ -5,17 +5,22 @@
 
 use super::permissions;
 use crate::service::database::history;
+use crate::service::database::integrity::fields::Data;
 use crate::service::database::integrity::history_rows::{self, Action, Incarnation, STATE};
-use crate::service::database::integrity::marks;
+use crate::service::database::integrity::{marks, references};
 use crate::service::database::limits::charge;
 use crate::service::database::schema::{Schema, TableSchema};
 use crate::service::query::budget::Budget;
+use crate::service::query::related::{Operand, Related};
+use crate::service::query::relations::Relations;
 use crate::service::query::rule::User;
+use crate::service::query::{ALWAYS, NEVER, Query};
 use crate::service::record::document::Object;
 use crate::service::record::stored;
 use crate::service::table::part;
 use sdk::prelude::*;
 use serde_json::Value;
+use service_support_query::syntax::Expr;
 
 pub fn allows(
     rows: &impl Read,
@@ -33,6 +38,7 @@ pub fn allows(
     };
     // An incarnation that has been brought back belongs to the record that it has become.
     let is_continued = history_rows::continues(&section, &newest, *created)?;
+    let mut rule = permissions::resolved(rows, schema, user, (&table.name, &history.read), budget)?;
     let data = match stored.filter(|_| is_continued) {
         Some(record) => {
             charge(budget, &record)?;
@@ -47,6 +53,7 @@ pub fn allows(
             let mut data = section.get_or_default(&STATE)?.fields(&entry, version, &entry.old)?;
             let usurped = history::usurped(rows, table, &entry, &data)?;
             data.retain(|name, _| !usurped.contains(&name.as_str()) && name != "id");
+            rule = without_absences(rule, false, &existing_parents(rows, table, &data)?);
             data
         }
     };
@@ -58,5 +65,49 @@ pub fn allows(
     }
     // No record has the empty id, so nothing refers to it.
     let id = Value::from(if is_continued { id.as_str() } else { "" });
-    permissions::allows(rows, schema, user, (&table.name, &history.read), Object::of_record(&id, &data), budget)
+    Relations::within(rows, budget, |relations| relations.matches_object(&rule, Object::of_record(&id, &data)))
+}
+
+/// Returns the canonical names of a record's references whose targets exist.
+fn existing_parents<'a>(rows: &impl Read, table: &'a TableSchema, data: &Data) -> Result<Vec<&'a str>> {
+    let mut found = vec![];
+    for (field, id) in references::changed(table, None, data) {
+        let to = &table.references[field];
+        found.extend(references::exists(rows, to, id)?.then_some(&*to.path));
+    }
+    Ok(found)
+}
+
+/// Returns the rule for a deleted record. Its deletion may have removed the records that kept a user out, such as a ban
+/// or a private parent, so no test admits anybody because a related record is missing.
+fn without_absences(rule: Query, is_negated: bool, parents: &[&str]) -> Query {
+    let each = |parts: Vec<Query>| parts.into_iter().map(|part| without_absences(part, is_negated, parents)).collect();
+    match rule {
+        Expr::All(parts) => Expr::All(each(parts)),
+        Expr::Any(parts) => Expr::Any(each(parts)),
+        Expr::Not(inner) => Expr::Not(Box::new(without_absences(*inner, !is_negated, parents))),
+        Expr::AnyItem(path, inner) => Expr::AnyItem(path, Box::new(without_absences(*inner, is_negated, parents))),
+        test => {
+            let is_reliable = match Related::of(&test) {
+                None | Some(Related::Unmarked { .. }) => true,
+                Some(Related::Parent(link, _)) => parents.contains(&&*link.path),
+                Some(Related::Children(..) | Related::Member(_)) => !is_negated,
+                Some(Related::Compared(left, _, right)) => is_known(left, parents) && is_known(right, parents),
+            };
+            match (is_reliable, is_negated) {
+                (true, _) => test,
+                (false, true) => ALWAYS,
+                (false, false) => NEVER,
+            }
+        }
+    }
+}
+
+fn is_known(operand: &Operand, parents: &[&str]) -> bool {
+    match operand {
+        Operand::Value(_) | Operand::Field(_) => true,
+        Operand::Parent(link, _) => parents.contains(&&*link.path),
+        Operand::Count(..) => false,
+        Operand::Distance(inner, _) => is_known(inner, parents),
+    }
 }

@@ -41,14 +41,25 @@ pub fn allows(
     record: Object,
     budget: &mut Budget,
 ) -> Result<bool> {
+    let rule = resolved(rows, schema, user, (table, text), budget)?;
+    Relations::within(rows, budget, |relations| relations.matches_object(&rule, record))
+}
+
+/// Returns the rule `text` of `table` as a condition for single records.
+pub fn resolved(
+    rows: &impl Read,
+    schema: &Schema,
+    user: &User,
+    (table, text): (&str, &str),
+    budget: &mut Budget,
+) -> Result<Query> {
     guard::check_rule(rows, schema, table, text)?;
     let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
     let rule = rule::bind_user(parse(schema, text, user)?, &mut |name, value| {
         let lookup = resolver.lookup(name, user)?;
         Ok(lookup.answer(value, Relations::within(rows, budget, |relations| lookup.has(relations, value))?))
     })?;
-    let rule = resolver.query(table, rule)?;
-    Relations::within(rows, budget, |relations| relations.matches_object(&rule, record))
+    resolver.query(table, rule)
 }
 
 /// Returns whether an end user may read a stored record.

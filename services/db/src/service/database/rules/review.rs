@@ -4,8 +4,8 @@
 use super::{hazards, permissions};
 use crate::api::*;
 use crate::service::database::schema::resolver::{Author, Findings, Resolver};
-use crate::service::database::schema::shape::{NUMBER, TEXT};
-use crate::service::database::schema::{Schema, Setter, TableSchema, names, shape, syntax, vector_schema};
+use crate::service::database::schema::shape::{LIST, NUMBER, OBJECT, TEXT};
+use crate::service::database::schema::{OnDelete, Schema, Setter, TableSchema, names, shape, syntax, vector_schema};
 use crate::service::index::{definition, postings};
 use crate::service::query::Query;
 use crate::service::query::related::Related;
@@ -171,6 +171,16 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
             ));
         }
     }
+    for (name, field) in &table.files {
+        let (wanted, declared) =
+            (if field.max.is_some() { LIST } else { OBJECT }, shape.types(std::slice::from_ref(name)));
+        if declared & wanted == 0 {
+            let (wanted, declared) = (shape::describe(wanted), shape::describe(declared));
+            problems.push(format!(
+                "{place}.files.{name}: is {wanted}, but is declared as {declared}. Leave it out of the schema"
+            ));
+        }
+    }
     let mut resolver = Resolver::new(schema, Time::default(), Author::NewSchema);
     let listed = schema.source.tables[&table.name]["indexes"].as_array().map_or(0, Vec::len);
     resolver.at(&format!("{place}.indexes"), BAD_SCHEMA);
@@ -181,6 +191,7 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
         resolver.at(&format!("{place}.numbers.{name}.per"), BAD_SCHEMA);
         for field in &numbering.per {
             resolver.own_field(&table.name, &syntax::top_level("", field).unwrap_or_default(), "");
+            refuse_unset(&mut resolver, table, field);
         }
     }
     resolver.at(&format!("{place}.indexes"), BAD_SCHEMA);
@@ -194,6 +205,7 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
         resolver.at(&format!("{place}.references.{name}.same"), BAD_SCHEMA);
         for (of, field) in to.same.iter().flat_map(|(own, theirs)| [(&table.name, own), (&to.table, theirs)]) {
             resolver.own_field(of, &syntax::top_level("", field).unwrap_or_default(), "");
+            refuse_unset(&mut resolver, &schema.tables[of], field);
         }
     }
     resolver.at(&format!("{place}.search"), BAD_SCHEMA);
@@ -203,4 +215,12 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
         }
     }
     problems.extend(resolver.findings.problems.into_iter().map(|error| error.detail));
+}
+
+/// Refuses a field that must keep its value, if a deletion can remove it.
+fn refuse_unset(resolver: &mut Resolver, table: &TableSchema, field: &str) {
+    if table.references.get(field).is_some_and(|to| to.on_delete == OnDelete::Unset) {
+        resolver
+            .report(&format!("a deletion can unset {}.{field}. Give that reference cascade or restrict", table.name));
+    }
 }

@@ -5,9 +5,13 @@ use crate::api::FILE_BYTES_MAX;
 use sdk::prelude::*;
 use serde_json::Value;
 
+const FORM: &str = "Write { max = 50, max_bytes = 20000000, types = [\"image/*\"] }";
 const FILES_MAX: usize = 1000;
 const TYPES_MAX: usize = 32;
 const DEFAULT_BYTES_MAX: i64 = 20_000_000;
+/// What `image/*` stands for. Every browser shows these formats, they have thumbnails, and they keep no position.
+const PICTURES: [&str; 5] = ["image/jpeg", "image/png", "image/webp", "image/gif", "image/bmp"];
+const ANY_PICTURE: &str = "image/*";
 
 /// The declaration of one file field.
 #[derive(PartialEq, Deserialize)]
@@ -28,7 +32,7 @@ fn default_bytes_max() -> i64 {
 
 impl FileField {
     pub fn parse(place: &str, written: &Value) -> Result<FileField> {
-        let field = FileField::deserialize(written).map_err(|why| bad(place, why))?;
+        let mut field = FileField::deserialize(written).map_err(|why| bad(place, format!("{why}. {FORM}")))?;
         if field.max.is_some_and(|max| !(1..=FILES_MAX).contains(&max)) {
             return Err(bad(&format!("{place}.max"), format!("must be from 1 to {FILES_MAX}")));
         }
@@ -38,6 +42,9 @@ impl FileField {
         if field.types.len() > TYPES_MAX || !field.types.iter().all(|pattern| is_type_pattern(pattern)) {
             let why = format!("must be up to {TYPES_MAX} media types, such as \"application/pdf\" or \"image/*\"");
             return Err(bad(&format!("{place}.types"), why));
+        }
+        if let Some(at) = field.types.iter().position(|pattern| pattern.eq_ignore_ascii_case(ANY_PICTURE)) {
+            field.types.splice(at..=at, PICTURES.map(String::from));
         }
         Ok(field)
     }

@@ -38,7 +38,7 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         Some(Kind::Id | Kind::Time | Kind::Date) => return Named { types: TEXT, is_declared: true, problem: None },
         _ => {}
     }
-    if path == "id" {
+    if path == "id" || (names.len() == 1 && table.numbers.contains_key(&names[0])) {
         return Named { types: TEXT, is_declared: true, problem: None };
     }
     let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());

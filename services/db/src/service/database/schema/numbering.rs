@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use sdk::prelude::*;
 use serde_json::Value;
 
+const FORM: &str = "Write { format = \"WO-{year}-{n:04}\", per = [\"org\", \"year\"], zone = \"Europe/Berlin\" }";
 const FORMAT_BYTES_MAX: usize = 64;
 /// With the number, these fields form an index.
 const PER_FIELDS_MAX: usize = 3;
@@ -51,7 +52,8 @@ struct Written {
 
 impl Numbering {
     pub fn parse(place: &str, written: &Value, declared: &Declared) -> Result<Numbering> {
-        let Written { format, per, zone } = Written::deserialize(written).map_err(|why| bad(place, why))?;
+        let Written { format, per, zone } =
+            Written::deserialize(written).map_err(|why| bad(place, format!("{why}. {FORM}")))?;
         let parts = parts(format.as_deref().unwrap_or("{n}")).map_err(|why| bad(&format!("{place}.format"), why))?;
         let (periods, fields): (Vec<_>, Vec<_>) = per.into_iter().partition(|name| name == "year" || name == "month");
         let is_per_month = periods.iter().any(|name| name == "month");

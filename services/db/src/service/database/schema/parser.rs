@@ -29,6 +29,7 @@ const TABLES_MAX: usize = 100;
 const LOOKUPS_MAX: usize = 32;
 /// The most indexes of a table, including those for references, lookups and search.
 const ALL_INDEXES_MAX: usize = 16;
+const REFERENCE_FORM: &str = "Write { table = \"teams\", on_delete = \"cascade\", same = [\"org\"] }";
 const SAME_MAX: usize = 4;
 const PATTERNS_MAX: usize = 64;
 const RULE_BYTES_MAX: usize = 4096;
@@ -83,7 +84,8 @@ struct WrittenReference {
 impl WrittenReference {
     fn parse(place: &str, written: &Value) -> Result<WrittenReference> {
         let Some(text) = written.as_str() else {
-            return WrittenReference::deserialize(written).map_err(|why| bad(place, why));
+            return WrittenReference::deserialize(written)
+                .map_err(|why| bad(place, format!("{why}. {REFERENCE_FORM}")));
         };
         let (table, on_delete) = match text.split_whitespace().collect::<Vec<_>>()[..] {
             [table] | [table, "restrict"] => (table, OnDelete::Restrict),

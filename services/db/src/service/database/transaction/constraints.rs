@@ -174,7 +174,7 @@ impl<'a> Constraints<'a> {
         let is_due = |it: &Violation| {
             it.table == table && it.id == id && (self.is_of_end_user() || matches!(it.fault, Fault::Referenced(_)))
         };
-        self.check_those(tx, is_due, positions, budget)
+        self.check_those(tx, is_due, &|error, at| positions.write(error, at), budget)
     }
 
     /// Checks an end user's violations in the records that a deletion is about to change. After an error, `at` is the
@@ -195,7 +195,17 @@ impl<'a> Constraints<'a> {
 
     /// Checks all violations, which are then forgotten.
     pub fn check_all(&mut self, tx: &Tx, positions: Positions, budget: &mut Budget) -> Result<()> {
-        self.check_those(tx, |_| true, positions, budget)?;
+        self.check_all_with(tx, &|error, at| positions.write(error, at), budget)
+    }
+
+    /// Like [`Constraints::check_all`]. `place` adds the position of its write to an error.
+    pub fn check_all_with(
+        &mut self,
+        tx: &Tx,
+        place: &dyn Fn(Error, usize) -> Error,
+        budget: &mut Budget,
+    ) -> Result<()> {
+        self.check_those(tx, |_| true, place, budget)?;
         self.violations.clear();
         Ok(())
     }
@@ -204,12 +214,12 @@ impl<'a> Constraints<'a> {
         &self,
         tx: &Tx,
         is_due: impl Fn(&Violation) -> bool,
-        positions: Positions,
+        place: &dyn Fn(Error, usize) -> Error,
         budget: &mut Budget,
     ) -> Result<()> {
         for (index, violation) in self.violations.iter().enumerate().filter(|(_, it)| is_due(it)) {
             self.check(tx, violation, &self.violations[index + 1..], budget)
-                .map_err(|error| positions.write(explained(error, self.is_of_end_user()), violation.at))?;
+                .map_err(|error| place(explained(error, self.is_of_end_user()), violation.at))?;
         }
         Ok(())
     }

@@ -44,7 +44,7 @@ use sdk::prelude::*;
 use selection::Selector;
 use serde_json::Value;
 use service_support_common::versions;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of a command that changes records.
 pub struct Transaction<'a> {
@@ -74,6 +74,8 @@ pub struct Transaction<'a> {
     step_of: Option<String>,
     /// The `created` version of the deleted record that the current write brings back.
     revives: Option<i64>,
+    /// The uploads that the transaction has put into their first record.
+    own_files: BTreeSet<String>,
 }
 
 /// A record that is about to be stored.
@@ -110,6 +112,7 @@ impl<'a> Transaction<'a> {
             has_random_id: false,
             step_of: None,
             revives: None,
+            own_files: BTreeSet::new(),
         }
     }
 
@@ -273,7 +276,7 @@ impl<'a> Transaction<'a> {
             Err(_) if old.is_none() && self.user.is_some() => return Err(not_allowed()),
             requested => requested?,
         };
-        let added_files = self.admit_files(tx, table, old.as_ref(), &mut new).map_err(hide_if_closed)?;
+        let added_files = self.admit_files(tx, (table, id), old.as_ref(), &mut new).map_err(hide_if_closed)?;
         let requested = (self.user.is_some() && !table.fields.is_empty()).then(|| new.clone());
         self.stamp(tx, table, old.as_ref(), write, &mut new)?;
         let chooses_numbers = self.user.is_none() && (self.keeps_stamps || self.is_of_migration);
@@ -281,7 +284,8 @@ impl<'a> Transaction<'a> {
         if chooses_numbers {
             numbers::count(tx, table, &new)?;
         }
-        if old.is_none() {
+        let is_new = old.is_none() && self.revives.is_none();
+        if is_new {
             numbers::assign(tx, table, &mut new).map_err(hide_if_closed)?;
         }
         self.need(tx, table, rule, id, &new)?;
@@ -290,6 +294,9 @@ impl<'a> Transaction<'a> {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
         untouched?;
+        if is_new {
+            numbers::check_sequence(table, &new)?;
+        }
         let vector = vector_records::take(table, old.as_ref(), &write.unset, &mut new)?;
         self.written_bytes += vector.bytes();
         let validated = fields::to_validate(table, old.as_ref(), &new, tx.now());

@@ -4,8 +4,10 @@ use super::Transaction;
 use crate::api::*;
 use crate::service::database::files::{self, File, HOLDERS, Holder, State};
 use crate::service::database::integrity::fields::{self, Data, protected};
-use crate::service::database::rules::permissions;
+use crate::service::database::integrity::history_rows::RecordKey;
+use crate::service::database::rules::{history_access, permissions};
 use crate::service::database::schema::{Setter, TableSchema};
+use crate::service::query::rule::User;
 use crate::service::table::part;
 use sdk::prelude::*;
 use serde_json::Value;
@@ -101,36 +103,50 @@ impl<'a> Transaction<'a> {
     pub(super) fn admit_files(
         &mut self,
         tx: &mut Tx,
-        table: &TableSchema,
+        (table, id): (&TableSchema, &str),
         old: Option<&Data>,
         new: &mut Data,
     ) -> Result<Vec<String>> {
-        files::values::admit(tx, table, old, new, &mut |tx, id, file| self.may_use(tx, id, file))
+        match self.revives {
+            // It gets back the files that it had, however its fields are declared by now.
+            Some(created) => files::held_by(tx, &(table.name.clone(), (id.into(), created)), new),
+            None => files::values::admit(tx, table, old, new, &mut |tx, id, file| self.may_use(tx, id, file)),
+        }
     }
 
-    /// A new file belongs to its uploader. An end user can use any other only by copying it from a readable record.
+    /// A new file belongs to its uploader. A user can use any other only by copying it from a record or a history that
+    /// they may read. This also holds in an endpoint, which may pass on the id that its caller has sent.
     fn may_use(&mut self, tx: &Tx, id: &String, file: &File) -> Result<bool> {
         self.budget.spend(1, 0)?;
-        let author = self.author();
-        let Some(user) = &self.user else {
-            // An endpoint passes on what its caller has sent.
-            let is_foreign = file.uploader.as_ref().is_some_and(|it| !author.user.is_empty() && *it != author.user);
-            return Ok(file.state == State::Used || !is_foreign);
-        };
-        if file.state != State::Used {
-            return Ok(file.uploader.as_ref() == Some(&user.id));
+        let (on_behalf_of, is_of_server) = (&self.events.on_behalf_of, self.user.is_none());
+        if (is_of_server && on_behalf_of.is_empty()) || self.own_files.contains(id) {
+            return Ok(true);
         }
-        for ((_, (table, (record, created))), holder) in tx.scan(&HOLDERS).only(id).take(HOLDERS_TRIED_MAX)? {
+        let user = self.user.clone().unwrap_or_else(|| User { id: on_behalf_of.clone(), ..Default::default() });
+        if file.state != State::Used {
+            let is_own = file.uploader.as_ref().map_or(is_of_server, |uploader| *uploader == user.id);
+            self.own_files.extend(is_own.then(|| id.clone()));
+            return Ok(is_own);
+        }
+        for ((_, record), holder) in tx.scan(&HOLDERS).only(id).take(HOLDERS_TRIED_MAX)? {
             self.budget.spend(1, 0)?;
-            if holder == Holder::Record
-                && let Some(table) = self.schema.tables.get(&table)
-                && let Some(record) = part::record(&tx.read_section(&table.name), &record)?
-                && record.created == created
-                && permissions::may_read(tx, self.schema, user, (table, &record), &mut self.budget)?
-            {
+            if self.may_read(tx, &user, &record, &holder)? {
                 return Ok(true);
             }
         }
         Ok(false)
+    }
+
+    fn may_read(&mut self, tx: &Tx, user: &User, (table, incarnation): &RecordKey, holder: &Holder) -> Result<bool> {
+        let Some(table) = self.schema.tables.get(table) else { return Ok(false) };
+        if let Holder::History(_) = holder {
+            return history_access::allows(tx, self.schema, user, (table, incarnation), &mut self.budget);
+        }
+        match part::record(&tx.read_section(&table.name), &incarnation.0)? {
+            Some(record) if record.created == incarnation.1 => {
+                permissions::may_read(tx, self.schema, user, (table, &record), &mut self.budget)
+            }
+            _ => Ok(false),
+        }
     }
 }

@@ -57,7 +57,7 @@ impl<'a> Transaction<'a> {
         for (table, record, new) in deleted.chain(plan.updated.iter().map(|(table, old, new)| (table, old, Some(new))))
         {
             let parents = match table.history {
-                Some(_) => history::parents(tx, table, &stored::object(&record.json)?, new)?,
+                Some(_) => history::parents(tx, self.schema, table, (&stored::object(&record.json)?, new))?,
                 None => vec![],
             };
             causes.push(Cause { deletion: deletion.clone(), parents });
@@ -87,7 +87,7 @@ impl<'a> Transaction<'a> {
             self.follow(tx, table, change, &[])?;
         }
         if self.events.erases {
-            self.events.erase(tx, self.schema, &table.name, &record.id);
+            self.events.erase(tx, self.schema, (&table.name, &record.id), version)?;
             if !self.schema.source.with_history.is_empty() {
                 removal::begin_purge(tx, &history_rows::key_of(&table.name, record), record.created)?;
             }

@@ -8,17 +8,16 @@ use crate::api::inner::*;
 use crate::api::*;
 use crate::service::access::{self, not_allowed};
 use crate::service::database::history::{self, removal};
-use crate::service::database::integrity::fields::Data;
+use crate::service::database::integrity::fields::{self, Data};
 use crate::service::database::integrity::history_rows::{self, Action, DETACHED, ENTRIES, Entry, Incarnation, STATE};
 use crate::service::database::integrity::user_tables;
-use crate::service::database::limits::{READ_BUDGET, RECORDS_MAX, explained, too_large};
+use crate::service::database::limits::{READ_BUDGET, RECORDS_MAX, explained, is_too_large, too_large};
 use crate::service::database::rules::{history_access, permissions};
-use crate::service::database::schema::{Schema, TableSchema, catalog};
+use crate::service::database::schema::{Schema, Setter, TableSchema, catalog, rates};
 use crate::service::query::budget::Budget;
 use crate::service::record::document::Object;
 use crate::service::record::stored;
 use crate::service::table::part;
-use crate::service::write::positions::Positions;
 use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::call;
@@ -28,6 +27,7 @@ use std::collections::BTreeSet;
 struct Undone<'a> {
     table: &'a TableSchema,
     incarnation: Incarnation,
+    version: i64,
     entry: Entry,
     /// The deleted record, or the references that were unset.
     data: Data,
@@ -60,24 +60,35 @@ fn run(tx: &mut Tx, req: UndeleteRequest, reader: Option<&Reader>) -> Result<Und
         None => transaction.events.on_behalf_of = req.on_behalf_of,
     }
     transaction.keeps_stamps = true;
-    transaction.constraints.at = Some(0);
+    let about = |error: Error, at: usize| explain(&all[at], error, reader.is_some() && at > 0);
     let mut versions = vec![];
-    for undone in &all {
-        versions.push(transaction.undo(tx, undone).map_err(|error| about(undone, error))?);
+    for (at, undone) in all.iter().enumerate() {
+        transaction.constraints.at = Some(at);
+        versions.push(transaction.undo(tx, undone).map_err(|error| about(error, at))?);
     }
-    transaction.constraints.check_all(tx, Positions::among(1), &mut transaction.budget)?;
-    for undone in &all {
+    transaction.constraints.check_all_with(tx, &about, &mut transaction.budget)?;
+    for (at, undone) in all.iter().enumerate() {
         if let Some(field) = history::usurped(tx, undone.table, &undone.entry, &undone.data)?.first() {
-            return Err(about(undone, CONFLICT.because(format!("{field}: another record has taken this id since"))));
+            return Err(about(CONFLICT.because(format!("{field}: another record has taken this id since")), at));
         }
+    }
+    let table = all[0].table;
+    if let Some(reader) = reader.filter(|_| !table.create_limits.is_empty()) {
+        rates::count_created(tx, &schema, reader, &[(&*table.name, 1)].into())?;
     }
     transaction.finish(tx)?;
     let records = all.iter().filter(|undone| undone.entry.action == Action::Delete).count();
     Ok(UndeleteResponse { version: versions[0], records: records as i32 })
 }
 
-fn about(undone: &Undone, error: Error) -> Error {
-    Error { detail: format!("{} {}: {}", undone.table.name, undone.incarnation.0, error.detail), ..error }
+/// Names the record that an error concerns. An end user may not be allowed to read any but the requested one.
+fn explain(undone: &Undone, error: Error, is_hidden: bool) -> Error {
+    let table = &undone.table.name;
+    if is_hidden && error.is_refusal() && !is_too_large(&error) {
+        let detail = format!("a record of {table} cannot come back with it: {}", error.reason);
+        return Error { detail, failed_at: None, ..error };
+    }
+    Error { detail: format!("{table} {}: {}", undone.incarnation.0, error.detail), ..error }
 }
 
 /// Returns the latest deletion of the requested id, if the caller may undo it.
@@ -109,13 +120,36 @@ fn root<'a>(
     let root = Undone::of(tx, table, key, entry)?;
     if let Some(user) = &user {
         let id = req.id.as_str().into();
-        let (rule, record) = ((&*table.name, &*table.rules.create), Object::of_record(&id, &root.data));
-        if !permissions::allows(tx, schema, user, rule, record, budget)? {
+        let record = Object::of_record(&id, &root.data);
+        let mut allows = |rule: &str| permissions::allows(tx, schema, user, (&table.name, rule), record, budget);
+        if !allows(&table.rules.create)? {
             return Err(not_allowed());
+        }
+        if user.id.is_empty() || root.entry.author.user != user.id {
+            check_fields(&root, &mut allows)?;
         }
         user_tables::admit(tx, table, &req.id, Some(user))?;
     }
     Ok(root)
+}
+
+/// Somebody else's deletion may have taken a role from the user, so it is undone only if they could set each field.
+fn check_fields(Undone { table, data, .. }: &Undone, allows: &mut dyn FnMut(&str) -> Result<bool>) -> Result<()> {
+    let defaults = fields::defaults(table);
+    for (name, setter) in table.fields.iter().filter(|(name, _)| data.get(*name) != defaults.get(*name)) {
+        let is_allowed = match setter {
+            Setter::Server => false,
+            Setter::Rule(rule) => allows(rule)?,
+            Setter::Fixed | Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt | Setter::Number => true,
+        };
+        if !is_allowed {
+            return Err(fields::protected(
+                name,
+                "somebody else deleted the record, and the caller may not set this field",
+            ));
+        }
+    }
+    Ok(())
 }
 
 impl<'a> Undone<'a> {
@@ -123,7 +157,7 @@ impl<'a> Undone<'a> {
         let state = tx.read_section(&table.name).get_or_default(&STATE)?;
         let data = state.fields(&entry, version, &entry.old)?;
         let is_outdated = entry.action == Action::Delete && version <= state.converted;
-        Ok(Undone { table, incarnation, entry, data, is_outdated })
+        Ok(Undone { table, incarnation, version, entry, data, is_outdated })
     }
 }
 
@@ -162,10 +196,11 @@ fn with_cascade<'a>(tx: &Tx, schema: &'a Schema, root: Undone<'a>, budget: &mut 
 impl<'a> Transaction<'a> {
     /// Returns the version of the write, or 0 if there is nothing left to undo.
     fn undo(&mut self, tx: &mut Tx, undone: &Undone<'a>) -> Result<i64> {
-        let Undone { table, incarnation: (id, created), entry, data, is_outdated } = undone;
+        let Undone { table, incarnation: (id, created), version, entry, data, is_outdated } = undone;
         if *is_outdated {
             return Err(CONFLICT.because("a migration has converted the table since the record was deleted"));
         }
+        history_rows::unlist(&mut tx.section(&table.name), *version, entry)?;
         let (mut record, section) = (data.clone(), tx.read_section(&table.name));
         self.revives = (entry.action == Action::Delete).then_some(*created);
         if self.revives.is_none() {
