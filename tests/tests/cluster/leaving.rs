@@ -319,9 +319,10 @@ async fn a_retry_gets_its_first_reply_after_the_account_has_moved_twice() -> Res
 
 /// The reasons for which an example may fail: it needs a provider, or names a version that the `Sandbox` assigned.
 const EXCUSED: [&str; 5] = ["not_configured", "outbound_off", "no_data_set", "other_version", "stale_version"];
-/// The examples that need a token from a mail, a sign-in provider, the result of background work, or the scope `admin`.
+/// The examples that need a token from a mail, a sign-in provider, the result of background work or of a deletion, or
+/// the scope `admin`.
 const NEEDS_MORE: &str = "app/Update app/Rollback user/VerifyEmail user/ResetPassword user/SetOidcProvider \
-    user/StartOidc user/FinishOidc user/SignInWithLink user/LinkProvider user/ExportPasswords";
+    user/StartOidc user/FinishOidc user/SignInWithLink user/LinkProvider user/ExportPasswords db/Undelete";
 /// The services whose examples must leave rows.
 const STORE_ROWS: &str = "actor analytics app cache chat comments contact cron db email event file function id image \
     lists location memegen notes otp package price qr rss search secret sms space spam stream url user wallet wordle";
