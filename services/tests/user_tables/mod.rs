@@ -63,6 +63,8 @@ impl Both {
             "user.followdeletions" => ask::<FollowDeletionsRequest>,
             "user.recordcreated" => ask::<RecordCreatedRequest>,
             "user.erased" => ask::<ErasedRequest>,
+            // A restore that is given up may have uploaded files.
+            "space.removerecordfolder" => return true,
             other => panic!("an unexpected message to {other}"),
         };
         deliver(&self.users, message.request).unwrap();

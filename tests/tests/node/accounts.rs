@@ -157,6 +157,21 @@ async fn storage_and_in_flight_quotas_are_enforced() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_files_of_records_count_against_the_quota_of_space() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let root = node.caller();
+    let acme = root.new_account("acme").await?;
+    root.call_account("Update", json!({"account": "acme", "quotas": [{"service": "space", "bytes": 1000}]})).await?;
+    let schema = json!({"database": "field", "tables": {"jobs": {"files": {"photos": {"max": 3}}}}});
+    assert_eq!(reason(&acme, "db/SetSchema", schema).await?, "");
+    let file = json!({"table": "field/jobs", "field": "photos", "name": "a.txt", "content": "aGkh".repeat(500)});
+    let store = || reason(&acme, "db/StoreFile", file.clone());
+    until("a full quota", TIMEOUT, || async { Ok((store().await? == "storage_quota").then_some(())) }).await?;
+    assert_eq!(reason(&acme, "db/Create", json!({"table": "field/jobs", "record": {}})).await?, "");
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();

@@ -68,7 +68,7 @@ impl State {
     }
 
     fn hold(&self, service: &str, properties: &[Property]) -> Hold {
-        let is_blocked = self.full.iter().any(|quota| limits(quota, service, properties));
+        let is_blocked = self.full.iter().any(|quota| storage::limits(quota, service, properties.iter().copied()));
         let own = if self.is_installation {
             installations::hold(self.installed.as_deref(), properties)
         } else {
@@ -85,12 +85,6 @@ impl State {
             own
         }
     }
-}
-
-/// Returns whether the quota with this name limits what `service` stores.
-fn limits(quota: &str, service: &str, properties: &[Property]) -> bool {
-    let stores_there = |property: &Property| matches!(property, Property::StoresIn(other) if *other == quota);
-    quota.is_empty() || quota == service || properties.iter().any(stores_there)
 }
 
 /// Returns the quotas for a step that may finish. Every storage quota is lifted, because each one keeps further steps

@@ -37,6 +37,7 @@ fn each_property_selects_its_endpoints() {
         (StartsWork, "function actor workflow event"),
         (InPackages, "db cache space search wallet secret event function actor workflow"),
         (StoresIn("actor"), "workflow"),
+        (StoresIn("space"), "db.StoreFile db.BeginUpload"),
         (RunsWith("function"), "package"),
         (KeepsResults, "function.Call actor.Call package.Call workflow"),
         (RepeatsReplies, "db"),
@@ -152,7 +153,8 @@ fn a_restore_has_the_same_steps() {
         db.FinishDatabaseRestore db.RebuildIndexes space.Names space.Head space.Piece space.Begin space.Part function.List \
         function.Claim function.SetId function.Bind function.~UndoWrites app.List app.Claim app.SetId \
         app.Bind app.~UndoWrites app.Attached app.ReadDomains url.Note url.List actor.MarkRestored \
-        user.Suspend package.List account.WriteNotes account.ReadNotes";
+        user.Suspend package.List account.WriteNotes account.ReadNotes db.CarryOver db.ListCounters db.ListDatabases \
+        db.ListErasures db.ListUnfinishedDatabases space.RecordFileNames";
     assert_eq!(names(steps.iter().filter(|step| step.has(AuditedRestoreStep))), words(audited));
     assert_eq!(names(steps.iter().filter(|step| !step.has(AuditedRestoreStep))), words(others));
 }

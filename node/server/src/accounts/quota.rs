@@ -6,7 +6,7 @@
 //! fast as the cluster commits. A call of another account waits behind at most one window of them, and
 //! usually behind far fewer (see [`actors::fairness`]).
 
-use super::api::{Account, STORAGE_QUOTA};
+use super::api::{Account, Quota, STORAGE_QUOTA};
 use super::budgets::{Budget, Quotas};
 use super::end_users::limits::Open;
 use super::refusals::too_many;
@@ -82,13 +82,20 @@ impl Share {
                 return Err(too_many(format!("the account may have {most} calls in flight"), 100));
             }
         }
+        let blocks = |quota: &&Quota| {
+            storage::limits(&quota.service, endpoint.service, endpoint.properties()) && storage::is_full(account, quota)
+        };
+        if !is_own
+            && !endpoint.reads
+            && !endpoint.frees
+            && let Some(quota) = account.quotas.iter().find(blocks)
+        {
+            let detail =
+                format!("Request blocked. The account is at its quota of {} bytes: delete some data", quota.bytes);
+            return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
+        }
         for (name, budget) in names.iter().zip(&share.budgets) {
             let (Some(quota), Some(budget)) = (quota(name), budget) else { continue };
-            if !endpoint.reads && !endpoint.frees && storage::is_full(account, quota) {
-                let detail =
-                    format!("Request blocked. The account is at its quota of {} bytes: delete some data", quota.bytes);
-                return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
-            }
             if quota.calls_per_second > 0 {
                 Box::pin(budget.spend(&*tenant.inside, &tenant.name, quotas.lane, quota, deadline)).await?;
             }
@@ -186,7 +193,7 @@ pub fn charged_kind(endpoint: &Endpoint) -> Kind {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::accounts::api::{Quota, RevokeTokenRequest};
+    use crate::accounts::api::RevokeTokenRequest;
     use crate::accounts::tenant::Tenants;
     use crate::accounts::window::SIZE_MIN as WINDOW;
     use crate::testing::Registry;

@@ -8,6 +8,13 @@ use actors::call::Dispatch;
 use actors::system::account_data::EraseRequest;
 use std::time::Instant;
 use wire::Error;
+use wire::endpoint::property::Property;
+
+/// Returns whether the quota with this name limits what `service` stores.
+pub fn limits(quota: &str, service: &str, mut properties: impl Iterator<Item = Property>) -> bool {
+    let stores_there = |property: Property| matches!(property, Property::StoresIn(other) if other == quota);
+    quota.is_empty() || quota == service || properties.any(stores_there)
+}
 
 /// Returns whether the account has reached this storage quota, according to the last measurement.
 pub fn is_full(account: &Account, quota: &Quota) -> bool {

@@ -177,8 +177,9 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies, IntegerIds, Tar
     Query ReadConversion(ReadConversionRequest) -> ReadConversionResponse, key(of_table, "the table's database");
     internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
 
-    [Grantable] body(11 << 20) Handler StoreFile(StoreFileRequest) -> StoreFileResponse;
-    [Grantable, RevealsCredentials] sensitive Handler BeginUpload(BeginUploadRequest) -> BeginUploadResponse;
+    [Grantable, StoresIn("space")] body(11 << 20) Handler StoreFile(StoreFileRequest) -> StoreFileResponse;
+    [Grantable, RevealsCredentials, StoresIn("space")]
+    sensitive Handler BeginUpload(BeginUploadRequest) -> BeginUploadResponse;
     [Grantable] Handler FinishUpload(FinishUploadRequest) -> StoreFileResponse;
     [Grantable, AlsoAllowedBy("Read")] reads Handler ReadFile(ReadFileRequest) -> ReadFileResponse;
     internal Command ReserveFile(ReserveFileRequest) -> FileLocation, key(of_table, "the table");

@@ -35,7 +35,7 @@ pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCo
 }
 
 /// Whether a dead letter would give a declared trigger a record that has been erased, other than to delete it.
-fn is_erased_change(tx: &Tx, group: &String, seq: u64) -> Result<bool> {
+fn is_erased_change(tx: &Tx, group: &str, seq: u64) -> Result<bool> {
     if !changes::is_topic(tx.key()) || tx.scan(&erasures::ERASED).first()?.is_none() {
         return Ok(false);
     }
