@@ -59,7 +59,7 @@ impl Model {
     }
 
     fn put(&mut self, id: &'static str, choice: usize, files: Vec<String>) {
-        let record = json!({"owner": USERS[choice % 2], "public": choice % 3 == 0, "files": files});
+        let record = json!({"owner": USERS[choice % 2], "public": choice.is_multiple_of(3), "files": files});
         let values = Vec::from_iter(files.iter().map(|id| json!({"id": id})));
         let written = json!({"owner": record["owner"], "public": record["public"], self.field: values});
         write(&self.app.db, [json!({"op": "upsert", "table": "jobs", "id": id, "record": written})]);
