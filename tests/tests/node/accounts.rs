@@ -167,7 +167,7 @@ async fn the_files_of_records_count_against_the_quota_of_space() -> Result<()> {
     let file = json!({"table": "field/jobs", "field": "photos", "name": "a.txt", "content": "aGkh".repeat(500)});
     let store = || reason(&acme, "db/StoreFile", file.clone());
     until("a full quota", TIMEOUT, || async { Ok((store().await? == "storage_quota").then_some(())) }).await?;
-    assert_eq!(reason(&acme, "db/Create", json!({"table": "field/jobs", "record": {}})).await?, "");
+    assert_eq!(reason(&acme, "db/Create", json!({"table": "field/jobs", "record": {"id": "a"}})).await?, "");
     node.check_no_panic()
 }
 
