@@ -16,6 +16,7 @@ use wire::{Endpoint, Kind};
 const OPEN: &[(&str, &str)] = &[
     ("actor", "Call Watch Signal"),
     ("db", "Create Update Delete Batch Get Read Count Aggregate Search Watch WatchPage Transact"),
+    ("db", "StoreFile BeginUpload FinishUpload ReadFile History Undelete"),
     ("function", "Call"),
     ("image", "Upload Resize Convert Delete List Link"),
     ("search", "Search"),
@@ -66,7 +67,8 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     let rules = json!({"read": of_team, "create": of_team, "update": of_team, "delete": of_team});
     let schema = json!({"database": "app", "lookups": {"joined": "members.team where user == $user"}, "tables": {
         "members": {},
-        "ruled": {"rules": rules, "search": ["text"], "references": {"board": "boards cascade"}},
+        "ruled": {"rules": rules, "search": ["text"], "references": {"board": "boards cascade"},
+            "files": {"notes": {"max": 1}}, "history": {"keep": "1y", "read": of_team}},
         "boards": {"rules": {"read": "true"}, "references": {"pinned": "ruled unset", "note": "closed unset"}},
         "closed": {},
     }});
@@ -91,7 +93,8 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     Ok((owner, [visitor, intruder]))
 }
 
-async fn store_victims_data(owner: &Http) -> Result<()> {
+/// Returns the id of the file that the victim's record holds.
+async fn store_victims_data(owner: &Http) -> Result<Value> {
     create_user(owner, "victim", SECRET).await?;
     authenticate(owner, "SignIn", "victim").await?;
     let record = json!({"id": "victim", "owner": "victim", "text": format!("diary {SECRET}"), "n": 7});
@@ -103,7 +106,13 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
     call(owner, "db/Create", json!({"table": "app/closed", "record": record})).await?;
     let mut on_board = record.clone();
     on_board["board"] = "public".into();
+    let note = json!({"table": "app/ruled", "field": "notes", "name": SECRET, "content": PIXEL});
+    let file = call(owner, "db/StoreFile", note).await?["file"].take();
+    on_board["notes"] = json!([file]);
     call(owner, "db/Create", json!({"table": "app/ruled", "record": on_board})).await?;
+    let deleted = json!({"id": "deleted", "owner": "victim", "text": SECRET});
+    call(owner, "db/Create", json!({"table": "app/ruled", "record": deleted})).await?;
+    call(owner, "db/Delete", json!({"table": "app/ruled", "id": "deleted"})).await?;
     let pins = json!({"id": "public", "pinned": "victim", "note": "victim"});
     call(owner, "db/Update", json!({"table": "app/boards", "record": pins})).await?;
     for name in [FILE, TEAM_FILE, "closed.png"] {
@@ -114,7 +123,7 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
     call(owner, "wallet/Create", json!({"id": "victim", "description": SECRET})).await?;
     call(owner, "wallet/Credit", json!({"id": "victim", "amount": 7, "reference": SECRET, "visible": true})).await?;
     owner.deploy("victim", &format!("exports.victim = () => ({{text: '{SECRET}'}})"), json!({})).await?;
-    Ok(())
+    Ok(file["id"].clone())
 }
 
 /// Reads everything that the intruder might have changed or added.
@@ -158,7 +167,7 @@ fn without_links(value: Value) -> Value {
 }
 
 /// Returns the values to try in a request field, or none if the field is left out.
-fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
+fn values(endpoint: &Endpoint, field: &str, file: &Value) -> Vec<Value> {
     let service = endpoint.service;
     let (record, taken) = (json!({"owner": "victim", "text": "changed"}), json!({"owner": "intruder"}));
     let write = |op: &str, record: &Value| json!([{"op": op, "id": "victim", "record": record}]);
@@ -179,6 +188,11 @@ fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
             json!([{"table": "ruled", "query": "n == 7", "count": 0}, {"table": "ruled", "query": "n == 7"}]),
             json!([{"table": "closed", "id": "victim", "version": 0}]),
         ],
+        "id" if endpoint.name == "FinishUpload" => vec![file.clone()],
+        "id" if ["History", "Undelete"].contains(&endpoint.name) => vec![json!("victim"), json!("deleted"), json!("")],
+        "file" if service == "db" => vec![file.clone()],
+        "field" if ["StoreFile", "BeginUpload"].contains(&endpoint.name) => vec![json!("notes")],
+        "content" if service == "db" => vec![json!(PIXEL)],
         "id" | "user_id" | "userId" | "username" => vec![json!("victim"), json!("")],
         "email" => vec![json!("victim@example.com")],
         "name" => names.map(|name| json!(name)).into(),
@@ -221,14 +235,14 @@ fn transaction_writes() -> Vec<Value> {
 }
 
 /// Returns every combination of the values for an endpoint's fields.
-fn requests(endpoint: &Endpoint) -> Vec<Value> {
+fn requests(endpoint: &Endpoint, file: &Value) -> Vec<Value> {
     let (schema, mut all) = ((endpoint.request)(), vec![Map::new()]);
     for field in schema["properties"].as_object().into_iter().flat_map(Map::keys) {
         let with = |request: &Map<_, _>, value| request.clone().into_iter().chain([(field.clone(), value)]).collect();
-        if !values(endpoint, field).is_empty() {
+        if !values(endpoint, field, file).is_empty() {
             all = all
                 .iter()
-                .flat_map(|request| values(endpoint, field).into_iter().map(|value| with(request, value)))
+                .flat_map(|request| values(endpoint, field, file).into_iter().map(|value| with(request, value)))
                 .collect();
         }
     }
@@ -253,9 +267,14 @@ async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Valu
 }
 
 /// Sends the endpoint's requests in both accounts, and describes each reply that reveals something of the victim.
-async fn differences(endpoint: &Endpoint, with_victim: &[Http], without_victim: &[Http]) -> Result<Vec<String>> {
+async fn differences(
+    endpoint: &Endpoint,
+    file: &Value,
+    with_victim: &[Http],
+    without_victim: &[Http],
+) -> Result<Vec<String>> {
     let (mut found, mut is_valid) = (vec![], false);
-    for request in requests(endpoint) {
+    for request in requests(endpoint, file) {
         for (with_victim, without_victim) in with_victim.iter().zip(without_victim) {
             let (got, expected) =
                 (reply(with_victim, endpoint, &request).await?, reply(without_victim, endpoint, &request).await?);
@@ -307,7 +326,7 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     let node = node().await?;
     let (owner, with_victim) = account(&node.caller(), "with").await?;
     let (_, without_victim) = account(&node.caller(), "without").await?;
-    store_victims_data(&owner).await?;
+    let file = store_victims_data(&owner).await?;
     let before = state(&owner).await?;
 
     let (services, mut open) = (services::all(), BTreeSet::new());
@@ -329,7 +348,7 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
             // `SignUp` has to reveal that the victim's email address is taken, and it would succeed in the other
             // account. So it is sent only to the victim's account.
             let without_victim = if entry.public.name == "SignUp" { &with_victim } else { &without_victim };
-            leaks.extend(differences(&entry.public, &with_victim, without_victim).await?);
+            leaks.extend(differences(&entry.public, &file, &with_victim, without_victim).await?);
         }
     }
     ensure!(leaks.is_empty(), "{}", leaks.join("\n"));
@@ -353,6 +372,10 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     for (path, body) in [("db/Read", json!({"table": "app/ruled"})), ("db/Read", expand), ("wallet/Read", json!({}))] {
         assert!(call(&victim, path, body).await?.to_string().contains(SECRET), "{path}");
     }
+    let read_file = json!({"table": "app/ruled", "id": "victim", "file": file});
+    assert_eq!(call(&victim, "db/ReadFile", read_file).await?["content"], PIXEL);
+    assert!(call(&victim, "db/History", json!({"table": "app/ruled"})).await?.to_string().contains(SECRET));
+    call(&victim, "db/Undelete", json!({"table": "app/ruled", "id": "deleted"})).await?;
     assert_eq!(reason(&victim, "db/Read", json!({"table": "ruled"})).await?, "not_allowed");
     call(&victim, "space/Read", json!({"name": FILE})).await?;
     node.check_no_panic()
