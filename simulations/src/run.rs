@@ -218,20 +218,22 @@ impl Client {
     /// Calls an endpoint. A returned error always comes from the service or from a panic in its code, never from a node
     /// failure.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
-        let endpoint = Endpoint::of::<R>();
+        self.call_endpoint(Endpoint::of::<R>(), request).await
+    }
+
+    async fn call_endpoint<R: Request>(&self, endpoint: Endpoint, request: R) -> Result<R::Response, Error> {
         let reads = matches!(endpoint.kind, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);
         let ticket = (!reads).then(|| Ticket::new(&self.session));
         let body = wire::endpoint::encode(&request)?.into();
         self.retry::<R>(endpoint, body, || ticket.as_ref().map_or(RequestId::None, Ticket::id)).await
     }
 
-    /// Calls an internal command, as a step of a restore does.
+    /// Calls an internal endpoint, as a step of a restore does.
     #[cfg(test)]
     pub(crate) async fn call_internal<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         let mut endpoint = Endpoint::of::<R>();
         endpoint.internal = false;
-        let ticket = Ticket::new(&self.session);
-        self.retry::<R>(endpoint, wire::endpoint::encode(&request)?.into(), || ticket.id()).await
+        self.call_endpoint(endpoint, request).await
     }
 
     /// Calls an endpoint of `service` as the ingress does for an end user who sends the request id `id`.

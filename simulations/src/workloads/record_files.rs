@@ -121,7 +121,7 @@ async fn check_erased(client: &Client, jobs: &[Value]) -> Result<(), String> {
 async fn stored_files(client: &Client) -> Result<BTreeSet<String>, String> {
     let (mut request, mut ids) = (space::RecordFileNamesRequest::default(), BTreeSet::new());
     loop {
-        let page = must_succeed("the files", client.call(request.clone()).await)?;
+        let page = must_succeed("the files", client.call_internal(request.clone()).await)?;
         ids.extend(page.names.iter().filter_map(|name| name.split('/').nth(3).map(String::from)));
         if page.cursor.is_empty() {
             return Ok(ids);
