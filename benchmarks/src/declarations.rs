@@ -12,19 +12,21 @@ use std::path::Path;
 
 const CALLERS: usize = 8;
 const TURNS: usize = 5;
-const PROJECT: &str = "[databases.app.tables]
-firms = {}
-plain = {}
-history.history = { keep = '7y' }
-number.numbers.number = { format = 'WO-{year}-{n:04}', per = ['owner', 'year'], zone = 'Europe/Berlin' }
-same.references.firm = { table = 'firms', same = ['owner'] }";
 /// The first table has no declaration, and the others are compared with it.
 const TABLES: [&str; 4] = ["plain", "history", "number", "same"];
 const HISTORY_RATIO_MAX: f64 = 1.3;
 
 pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let ours = Commons::start(bench, binary, 1).await?;
-    ours.push(bench, PROJECT, &[]).await?;
+    let number = json!({"format": "WO-{year}-{n:04}", "per": ["owner", "year"], "zone": "Europe/Berlin"});
+    let schema = json!({"database": "app", "tables": {
+        "firms": {},
+        "plain": {},
+        "history": {"history": {"keep": "7y"}},
+        "number": {"numbers": {"number": number}},
+        "same": {"references": {"firm": {"table": "firms", "same": ["owner"]}}},
+    }});
+    ours.client(&ours.account_token).await?.call_json("db", "SetSchema", &schema).await?;
     ours.create_records("app/firms", 1, |_| json!({"id": "f", "record": {"owner": "ann"}})).await?;
     let (node, mut figures) = (Server::of(&ours, &ours.account_token), vec![]);
     for endpoint in ["Create", "Update"] {
