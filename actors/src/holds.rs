@@ -6,7 +6,7 @@
 //! leader reads the index from its start, and so finds them again.
 
 use bytes::Bytes;
-use sdk::runtime::{Due, Timer, waits_for_account};
+use sdk::runtime::{Due, Timer, extends_request_ids, waits_for_account};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub enum Hold {
     Nothing,
     /// Those of the jobs whose last attempt was refused because of the account's state.
     RefusedJobs,
-    /// All except those that free space.
+    /// All except those that free space or extend request ids.
     AllButFreeing,
     All,
     /// All, for the moment that the node needs to look the account up.
@@ -38,7 +38,7 @@ impl Hold {
         match self {
             Hold::Nothing => false,
             Hold::RefusedJobs => waits_for_account(timer),
-            Hold::AllButFreeing => !endpoint.frees,
+            Hold::AllButFreeing => !endpoint.frees && !extends_request_ids(timer),
             Hold::All | Hold::Undecided => true,
         }
     }

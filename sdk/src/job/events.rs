@@ -5,6 +5,7 @@
 use super::failure::{Cause, Declarations, Failure};
 use super::row::{JobState, Row, Step, Stored};
 use super::{JOB_CALLS_KEPT, JOB_UNKNOWN, LAUNCHES_MAX, work};
+use crate::retain::scheduler;
 use crate::runtime::{JobFn, Run, Timer};
 use crate::send::Envelope;
 use crate::{Read, Request, Result, Time, Tx, section};
@@ -31,6 +32,8 @@ pub(super) const UNTOUCHED: &str = "~untouched";
 const BLOCKED_WAIT: Duration = Duration::from_secs(1);
 /// The `code` of a [`JobEvent::Dispatch`] that follows such an attempt.
 const BLOCKED_CODE: u16 = 403;
+/// The `code` of a [`JobEvent::Dispatch`] of the job that extends request ids.
+const EXTENSION_CODE: u16 = 2;
 
 /// The most bytes of an error message that are stored.
 const WHY_BYTES_MAX: usize = 1024;
@@ -153,14 +156,25 @@ pub(super) fn timer(name: &str) -> String {
 
 /// Schedules the next attempt for `at`. Renewing the lease postpones it.
 pub(super) fn dispatch_at(tx: &mut Tx, name: &str, row: &Row, at: Time) -> Result<()> {
-    set_dispatch(tx, name, row, at, 0)
+    let code = if row.job.endpoint == scheduler::JOB_ENDPOINT { EXTENSION_CODE } else { 0 };
+    set_dispatch(tx, name, row, at, code)
 }
 
 /// Returns whether this is the timer of a job whose last attempt ended because its account was blocked.
 #[doc(hidden)]
 pub fn waits_for_account(timer: &Timer) -> bool {
+    is_dispatch_with(timer, BLOCKED_CODE)
+}
+
+/// Returns whether this is the timer of the job that extends request ids, which would expire if it waited.
+#[doc(hidden)]
+pub fn extends_request_ids(timer: &Timer) -> bool {
+    is_dispatch_with(timer, EXTENSION_CODE)
+}
+
+fn is_dispatch_with(timer: &Timer, code: u16) -> bool {
     timer.endpoint == JobRequest::ENDPOINT
-        && serde_json::from_slice::<JobRequest>(&timer.body.0).is_ok_and(|event| event.code == BLOCKED_CODE)
+        && serde_json::from_slice::<JobRequest>(&timer.body.0).is_ok_and(|event| event.code == code)
 }
 
 fn set_dispatch(tx: &mut Tx, name: &str, row: &Row, at: Time, code: u16) -> Result<()> {

@@ -16,7 +16,7 @@ mod work;
 use crate::runtime::{JobFn, Order};
 use crate::{Backoff, Cx, Read, Request, Result, Tx};
 pub(crate) use events::add;
-pub use events::waits_for_account;
+pub use events::{extends_request_ids, waits_for_account};
 pub use failure::is_account_blocked;
 pub use once::OnceEffects;
 pub use row::{JOBS, JobState, JobSummary};

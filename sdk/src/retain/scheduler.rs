@@ -13,6 +13,8 @@ use wire::endpoint::kind;
 
 /// The name of the job, and of the timer that starts it.
 const JOB: &str = "retain";
+/// The name of [`ExtendIds`] in a job's row.
+pub(crate) const JOB_ENDPOINT: &str = "~ExtendIds";
 const BATCH_MAX: usize = 100;
 /// The delay after the job has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(10);

@@ -32,7 +32,7 @@ pub use crate::bus::{BusChannels, BusReceiver, BusSender, Subscription};
 pub use crate::compute::Work;
 pub use crate::cx::{Caller, Task};
 pub use crate::fetch::{Offline, Outbound};
-pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary, OnceEffects, waits_for_account};
+pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary, OnceEffects, extends_request_ids, waits_for_account};
 pub(crate) use lending::in_portions;
 pub use lending::{Flow, OnRow};
 

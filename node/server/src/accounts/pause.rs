@@ -77,7 +77,7 @@ impl State {
         if own == Hold::All {
             Hold::All
         } else if self.is_suspended || (is_blocked && properties.contains(&Property::HostsCode)) {
-            // The timers that free space also extend request ids, and turn expiring events into dead letters.
+            // The timers that free space also turn expiring events into dead letters.
             Hold::AllButFreeing
         } else if !self.full.is_empty() {
             Hold::RefusedJobs

@@ -226,6 +226,42 @@ async fn an_event_that_a_suspension_interrupts_until_it_expires_repeats_no_write
 }
 
 #[tokio::test]
+async fn request_ids_are_extended_while_the_account_is_suspended() -> Result<()> {
+    let clock = FastForward::new()?;
+    let node = clock.install(Setup::new(Verb::Start)?).start().await?;
+    let root = node.caller();
+    let mut shop = Shop { http: root.new_account("paused").await?, node, clock };
+    shop.call("event/ConfigureGroup", json!({"topic": "orders", "group": "g", "max_attempts": 1})).await?;
+    shop.call("event/Publish", json!({"topic": "orders", "message": {}})).await?;
+    let consume = json!({"topic": "orders", "group": "g", "manual_ack": true, "ack_wait": 600});
+    let job = shop.http.follow("/v1/event/Consume", &consume).await?.next().await?.context("no event")?;
+    shop.call("event/Nack", json!({"topic": "orders", "group": "g", "ids": [job["id"]]})).await?;
+    let until_no_job = || {
+        wait::until("the extension to end", TIMEOUT, || async {
+            Ok((root.call("/v1/_/Jobs", &json!({})).await?.done()?["jobs"] == json!([])).then_some(()))
+        })
+    };
+    until_no_job().await?;
+
+    // This write follows the first extension, so only the repetition after an hour can protect it.
+    let (id, add) = (format!("{}:late", job["request_id"].as_str().context("no id")?), json!({"key": "n", "value": 1}));
+    let first = shop.http.call_with_id("/v1/cache/Increment", &add, &id).await?.done()?;
+    root.call_account("Update", json!({"account": "paused", "suspended": true})).await?;
+    shop.clock.advance(DAY / 12)?;
+    wait::until("the repetition to begin", TIMEOUT, || async {
+        let listed = root.call("/v1/_/Timers", &json!({"account": "paused", "service": "event"})).await?.done();
+        Ok(listed.ok().filter(|listed| !listed.to_string().contains("~BeginExtending")))
+    })
+    .await?;
+    until_no_job().await?;
+    shop.clock.advance(3 * DAY)?;
+    root.call_account("Update", json!({"account": "paused", "suspended": false})).await?;
+    shop.until("cache/Increment", json!({"key": "awake", "value": 0}), "/value", json!("0")).await?;
+    assert_eq!(shop.http.call_with_id("/v1/cache/Increment", &add, &id).await?.done()?, first);
+    shop.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn the_request_id_of_a_delivery_protects_a_workers_writes_until_38_days_after_its_failure() -> Result<()> {
     let mut shop = Shop::start().await?;
     shop.http
