@@ -70,7 +70,11 @@ def schema(rng: random.Random) -> tuple[Json, list[str]]:
         tables[table] = {
             "schema": {"properties": {"author": {"type": "string"}, "points": {"type": "integer", "minimum": 0}}},
             "rules": {verb: rule for verb, (rule, _) in rules.items()},
-            "references": {column: f"{TARGETS[column]} {action}" for column, action in references.items()},
+            # A foreign key of PostgreSQL can lead to a row that the policies hide.
+            "references": {
+                column: {"table": TARGETS[column], "on_delete": action, "needs_read": False}
+                for column, action in references.items()
+            },
             "indexes": [{"fields": list(fields), "unique": unique} for fields, unique in indexes.items()],
         }
         parts = ["id text PRIMARY KEY", "author text", "points int CHECK (points >= 0)"]
