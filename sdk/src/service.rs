@@ -12,7 +12,7 @@ use crate::{Cx, Listing, NodeContext, Page, Request, Result, Row, Sink, Table, T
 use serde::Serialize;
 use serde_json::Value;
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode, kind};
 use wire::error::reasons;
@@ -40,7 +40,9 @@ pub struct Service {
     /// The names of the entity indexes that are declared on the service's rows.
     orders: Vec<&'static str>,
     pub(crate) routes: Vec<crate::public::Routed>,
-    examples: Vec<Example>,
+    /// The examples are serialized on first use, because that would be half the work of building a service.
+    make_examples: Vec<Arc<dyn Fn() -> Example + Send + Sync>>,
+    examples: OnceLock<Vec<Example>>,
     jobs: Vec<(Endpoint, Arc<JobFn>)>,
     settings: Vec<&'static Setting>,
     pub(crate) user_entries: Vec<crate::end_user::UserEntry>,
@@ -67,6 +69,13 @@ pub struct Example {
     pub(crate) body: Vec<u8>,
 }
 
+impl Example {
+    fn of<R: Request>(title: &'static str, request: &R, response: Value) -> Example {
+        let body = encode(request).expect("an example can be serialized");
+        Example { title, endpoint: R::ENDPOINT, request: json(request), response, body }
+    }
+}
+
 impl Service {
     /// Creates a service. `name` is in lower case, as in its paths, and `summary` is a one-line description.
     pub fn new(name: &'static str, summary: &'static str) -> Service {
@@ -83,7 +92,8 @@ impl Service {
             types: vec![],
             orders: vec![],
             routes: vec![],
-            examples: vec![],
+            make_examples: vec![],
+            examples: OnceLock::new(),
             jobs: vec![],
             settings: vec![],
             user_entries: vec![],
@@ -303,7 +313,7 @@ impl Service {
     /// Adds an example. Tests run the examples in order on a new [`Sandbox`](crate::Sandbox) and compare each whole
     /// reply.
     pub fn example<R: Request>(self, title: &'static str, request: R, response: R::Response) -> Service {
-        self.add_example(title, R::ENDPOINT, encode(&request), json(&request), json(&response))
+        self.add_example(Arc::new(move || Example::of(title, &request, json(&response))))
     }
 
     /// Adds an example of a stream, with all of its items. See [`Service::example`].
@@ -311,19 +321,12 @@ impl Service {
     where
         R: Request<Kind = kind::Stream>,
     {
-        self.add_example(title, R::ENDPOINT, encode(&request), json(&request), json(&items))
+        self.add_example(Arc::new(move || Example::of(title, &request, json(&items))))
     }
 
-    fn add_example(
-        mut self,
-        title: &'static str,
-        endpoint: &'static str,
-        body: Result<Vec<u8>>,
-        request: Value,
-        response: Value,
-    ) -> Service {
-        let body = body.expect("an example can be serialized");
-        self.examples.push(Example { title, endpoint, body, request, response });
+    fn add_example(mut self, make: Arc<dyn Fn() -> Example + Send + Sync>) -> Service {
+        self.make_examples.push(make);
+        self.examples.take();
         self
     }
 
@@ -349,7 +352,7 @@ impl Service {
 
     /// Returns the examples in the order in which they run.
     pub fn examples(&self) -> &[Example] {
-        &self.examples
+        self.examples.get_or_init(|| self.make_examples.iter().map(|make| make()).collect())
     }
 
     /// Returns the reasons that [`Service::refuses`] lists for an endpoint, or `None` if it has no list.

@@ -54,7 +54,7 @@ pub struct Export {
 
 pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Result<(), Failure> {
     let client = super::connect(target).await?;
-    let services = node_command::connect::services_of_node(target).await?.into_iter().map(|service| service.name);
+    let services = super::service_names(&client).await?.into_iter();
     std::fs::DirBuilder::new().mode(0o700).create(&asked.dir).map_err(at(&asked.dir))?;
     let written = all(&client, asked, services.filter(|name| name != ACCOUNT_SERVICE).collect()).await;
     if written.is_err() {

@@ -53,6 +53,18 @@ pub async fn connect(target: &ConnectArgs) -> Result<Client, Failure> {
     Ok(target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX))
 }
 
+/// Asks the node which services it has.
+async fn service_names(client: &Client) -> Result<Vec<String>, Failure> {
+    #[derive(serde::Deserialize)]
+    struct Listed {
+        name: String,
+    }
+    let services = client.call_json("_", "Services", &json!({"names_only": true})).await?;
+    let services: Vec<Listed> = serde_json::from_value(services)
+        .map_err(|why| Failure::Run(format!("the node did not list its services: {why}")))?;
+    Ok(services.into_iter().map(|service| service.name).collect())
+}
+
 /// Asks the node which format its cluster writes.
 pub async fn active_format(client: &Client) -> Result<wire::Format, Failure> {
     let mut status = client.call_json("_", "Status", &json!({})).await?;

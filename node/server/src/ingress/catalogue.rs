@@ -66,7 +66,9 @@ impl Catalogue {
             .flat_map(|service| service.endpoints().filter_map(|called| service.user_entry(called.name)))
             .map(|entry| ((entry.public.service, entry.public.name), callable_entry(entry)))
             .collect();
-        let audited = (services.iter().enumerate())
+        let mut definitions = services.to_vec();
+        definitions.sort_by_key(Service::name);
+        let audited = (definitions.iter().enumerate())
             .flat_map(|(at, service)| service.audited_endpoints().map(move |name| ((service.name(), name), at)))
             .collect();
         let shortcuts = (services.iter().flat_map(Service::shortcuts))
@@ -74,7 +76,6 @@ impl Catalogue {
             .map(|own| ((own.query.service, own.handler), Arc::new(own)))
             .collect();
         let restore_steps = crate::accounts::restores::steps(services).into();
-        let definitions = services.to_vec();
         Catalogue {
             services: by_name,
             user_entries,
@@ -157,6 +158,11 @@ impl Catalogue {
     /// Returns the names of all services, including the node's built-in ones.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         sorted_names(&self.services)
+    }
+
+    /// Returns the services, ordered by name. Prefer it to [`Catalogue::described`] where no schema is needed.
+    pub fn definitions(&self) -> &[Service] {
+        &self.definitions
     }
 
     /// Returns the descriptions of the services, ordered by name.

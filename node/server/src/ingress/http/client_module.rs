@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use bytes::Bytes;
-use sdk::describe::Described;
+use sdk::Service;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, OnceLock};
@@ -57,7 +57,7 @@ pub fn route() -> MethodRouter<Arc<IngressState>> {
     let built = Arc::new(OnceLock::new());
     get(move |State(ingress): State<Arc<IngressState>>, headers: HeaderMap| {
         let (module, tag) = built.get_or_init(|| {
-            let module = Bytes::from(module(ingress.catalogue.described().iter().chain(openapi::account())));
+            let module = Bytes::from(module(ingress.catalogue.definitions()));
             let tag = format!("\"{}\"", URL_SAFE_NO_PAD.encode(&Sha256::digest(&module)[..12]));
             (module, tag)
         });
@@ -74,19 +74,27 @@ fn answer(module: &Bytes, tag: &str, headers: &HeaderMap) -> Response {
     (caching, [(header::CONTENT_TYPE, "text/javascript; charset=utf-8")], module.clone()).into_response()
 }
 
-fn module<'a>(services: impl Iterator<Item = &'a Described>) -> String {
+fn module(services: &[Service]) -> String {
     let lines = SOURCES.iter().flat_map(|source| source.lines()).filter(|line| !line.starts_with("import "));
     let code: Vec<&str> = lines.map(|line| line.strip_prefix("export ").unwrap_or(line)).collect();
-    let table: Map<String, Value> = services.map(|service| (service.name.clone(), endpoints(service))).collect();
+    let mut table = Map::new();
+    for service in services {
+        let public = service.endpoints().filter(|endpoint| !endpoint.internal);
+        table.insert(service.name().into(), methods(public.map(|endpoint| (endpoint.name, endpoint.kind))));
+    }
+    for service in openapi::account() {
+        let public = service.endpoints.iter().map(|endpoint| (endpoint.name.as_str(), endpoint.kind));
+        table.insert(service.name.clone(), methods(public));
+    }
     format!("{}\n\nconst ENDPOINTS = {};\n{ENTRY}", code.join("\n"), Value::Object(table))
 }
 
 /// Returns how the client calls each endpoint of a service. `generate.js` writes the same table for the npm package.
-fn endpoints(service: &Described) -> Value {
+fn methods<'a>(endpoints: impl Iterator<Item = (&'a str, Kind)>) -> Value {
     let method = |kind| match kind {
         Kind::Stream => "stream",
         Kind::Query | Kind::Gather | Kind::Local => "read",
         _ => "write",
     };
-    service.endpoints.iter().map(|endpoint| (endpoint.name.clone(), json!(method(endpoint.kind)))).collect()
+    endpoints.map(|(name, kind)| (name, json!(method(kind)))).collect()
 }

@@ -25,7 +25,7 @@ async fn translate(ingress: &Arc<IngressState>, request: Request) -> Result<Resp
         "/v1/api/keys/revoke" => ("RevokeToken", |_| Ok(json!({}))),
         "/v1/api/apis/list" => {
             origin::enter(ingress, &request.into_parts().0, None).await?;
-            let names: Vec<_> = ingress.catalogue.described().iter().map(|service| &service.name).collect();
+            let names: Vec<_> = ingress.catalogue.definitions().iter().map(sdk::Service::name).collect();
             return Ok(reply::json(StatusCode::OK, &json!({ "names": names })));
         }
         path => return Err(NO_SUCH_PATH.refuse(format!("No such API: there is no path {path:?}")).at("v1")),

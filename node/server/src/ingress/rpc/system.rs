@@ -5,7 +5,7 @@ use crate::accounts::Caller;
 use crate::ingress::IngressState;
 use serde_json::{Value, json};
 use wire::Error;
-use wire::rpc::Call;
+use wire::rpc::{Body, Call};
 
 /// The name of the system service. No service in the catalogue can have it.
 pub const NAME: &str = actors::system::SERVICE;
@@ -14,7 +14,8 @@ pub const NAME: &str = actors::system::SERVICE;
 ///
 /// - `Status` returns the same as `GET /status`.
 /// - `Topology` returns what a client needs to call leaders directly.
-/// - `Services` returns the catalogue with its schemas, as `commons describe` shows it.
+/// - `Services` returns the catalogue with its schemas, as `commons describe` shows it. With `names_only`, each
+///   service has only its name, which is much less work.
 pub fn answer(ingress: &IngressState, caller: &Caller, is_tunnel: bool, call: &Call) -> Option<Result<Value, Error>> {
     match (call.service.as_str(), call.endpoint.as_str()) {
         // The nodes' addresses are private to those who can reach them.
@@ -26,9 +27,17 @@ pub fn answer(ingress: &IngressState, caller: &Caller, is_tunnel: bool, call: &C
         (NAME, "Topology") => Some(
             caller.check_now().map(|()| topology(&ingress.status.status(), ingress.identity.node.0, caller.account())),
         ),
+        (NAME, "Services") if wants_names_only(call) => {
+            Some(Ok(ingress.catalogue.definitions().iter().map(|service| json!({"name": service.name()})).collect()))
+        }
         (NAME, "Services") => Some(Ok(serde_json::to_value(ingress.catalogue.described()).unwrap_or_default())),
         _ => None,
     }
+}
+
+fn wants_names_only(call: &Call) -> bool {
+    let Body::Json(text) = &call.body else { return false };
+    serde_json::from_slice::<Value>(&text.0).is_ok_and(|request| request["names_only"] == true)
 }
 
 /// Extracts the topology from the status: its version, the number of serving groups, their known leaders, and the

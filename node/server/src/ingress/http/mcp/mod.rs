@@ -58,7 +58,7 @@ pub fn parse_scope(scope: &str, services: &[sdk::Service]) -> Result<String, Str
 
 /// Warns the operator if `/mcp` offers more tools than clients usually accept.
 pub(crate) fn warn_of_long_list(ingress: &IngressState) {
-    let tools = if ingress.mcp.is_empty() { 0 } else { tools::offered(ingress).count() };
+    let tools = tools::count(ingress);
     if tools > USUAL_TOOLS_MAX {
         tracing::warn!(tools, "many clients accept only {USUAL_TOOLS_MAX} MCP tools; connect them to {COMPACT_PATH}");
     }

@@ -9,7 +9,9 @@ use crate::ingress::http::console::destructive::is_destructive;
 use crate::ingress::http::{installed, reply};
 use crate::ingress::{IngressResponse, IngressState, check_request_id};
 use axum::http::request::Parts;
+use sdk::Service;
 use sdk::describe::{Described, DescribedEndpoint};
+use sdk::runtime::Run;
 use serde_json::{Value, json};
 use std::time::Instant;
 use wire::endpoint::property::Property;
@@ -34,16 +36,26 @@ pub struct Tool<'a> {
 /// Returns the endpoints that the operator offers to agents with `--mcp`, regardless of the caller. They never include
 /// the system service `_` or `account`, because the catalogue does not describe those.
 pub fn offered(ingress: &IngressState) -> impl Iterator<Item = Tool<'_>> {
-    let all = ingress
-        .catalogue
-        .described()
-        .iter()
-        .flat_map(|service| service.endpoints.iter().map(move |one| (service, one)));
-    all.filter(|(_, one)| one.kind != Kind::Stream && one.not_yet.is_empty()).filter_map(|(service, described)| {
-        let endpoint = &ingress.catalogue.find(&service.name, &described.name).ok()?.endpoint;
+    let catalogue = &ingress.catalogue;
+    catalogue.definitions().iter().zip(catalogue.described()).flat_map(move |(definition, service)| {
+        offered_by(ingress, definition).filter_map(move |endpoint| {
+            let described = service.endpoints.iter().find(|one| one.name == endpoint.name)?;
+            Some(Tool { service, built_in: Some(endpoint), described })
+        })
+    })
+}
+
+/// Counts the [`offered`] tools without describing them, which would delay a node's start.
+pub fn count(ingress: &IngressState) -> usize {
+    ingress.catalogue.definitions().iter().flat_map(|service| offered_by(ingress, service)).count()
+}
+
+fn offered_by<'a>(ingress: &'a IngressState, service: &'a Service) -> impl Iterator<Item = &'a Endpoint> {
+    service.endpoints().filter(move |endpoint| {
+        let is_implemented = !matches!(service.run(endpoint.name), Some((_, Run::NotYet(_))));
         // `package.Describe` needs no scope, and would show endpoints that the operator does not offer.
         let is_offered = scope::allow(&ingress.mcp, endpoint).is_ok() && scope::allow(&[], endpoint).is_err();
-        is_offered.then_some(Tool { service, built_in: Some(endpoint), described })
+        !endpoint.internal && endpoint.kind != Kind::Stream && is_implemented && is_offered
     })
 }
 

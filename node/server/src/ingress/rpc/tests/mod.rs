@@ -138,6 +138,9 @@ async fn json_calls_are_coerced_and_formatted_as_over_http() {
     );
     let services = client.call_json("_", "Services", &serde_json::json!({})).await.unwrap();
     assert_eq!((&services[0]["name"], services[0]["endpoints"].as_array().unwrap().len()), (&"demo".into(), 4));
+    let names = client.call_json("_", "Services", &serde_json::json!({"names_only": true})).await.unwrap();
+    assert_eq!(names[0], serde_json::json!({"name": "demo"}));
+    assert_eq!(names.as_array().unwrap().len(), services.as_array().unwrap().len());
 }
 
 #[tokio::test]
