@@ -76,7 +76,7 @@ async fn call(node: &Node, endpoint: &str, request: Value) -> Result<Value> {
 
 /// Returns by how many minutes the time in `ms` is ahead of this process's clock.
 fn minutes_ahead(ms: i64) -> Result<i64> {
-    Ok((ms - UNIX_EPOCH.elapsed()?.as_millis() as i64 + 30_000) / 60_000)
+    Ok((ms - UNIX_EPOCH.elapsed()?.as_millis() as i64 + 30_000).div_euclid(60_000))
 }
 
 async fn node_minutes_ahead(node: &Node) -> Result<i64> {
