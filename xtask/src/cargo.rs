@@ -12,6 +12,7 @@ use serde_json::Value;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// If this environment variable is set, [`build`] uses the programs as they are.
 pub const ALREADY_BUILT: &str = "XTASK_ALREADY_BUILT";
@@ -53,6 +54,30 @@ pub fn build(profile: Profile, program: &str) -> Result<PathBuf> {
     }
     let path = profile.dir().join(program);
     path.canonicalize().with_context(|| format!("cargo did not build {}", path.display()))
+}
+
+/// Builds the node that black-box tests start, and returns its path.
+///
+/// In the development build, this node has the optimised core of the simulator, on which the tests need much less
+/// processor time. It gets a directory of its own, because the next plain build replaces the program that cargo made.
+pub fn build_tested_node(profile: Profile) -> Result<PathBuf> {
+    if profile != Profile::Dev {
+        return build(profile, "commons");
+    }
+    let dir = profile.dir().join("optimised");
+    let node = dir.join("commons");
+    // Only the first step builds it, because other steps may be using it later.
+    static IS_BUILT: AtomicBool = AtomicBool::new(false);
+    if std::env::var_os(ALREADY_BUILT).is_none() && !IS_BUILT.load(Ordering::Relaxed) {
+        run(build_command(profile, "commons")?.args(OPTIMISED_SIMULATOR))?;
+        fs::create_dir_all(&dir)?;
+        if node.exists() {
+            fs::remove_file(&node)?;
+        }
+        fs::hard_link(profile.dir().join("commons"), &node)?;
+        IS_BUILT.store(true, Ordering::Relaxed);
+    }
+    node.canonicalize().with_context(|| format!("cargo did not build {}", node.display()))
 }
 
 /// The cargo command that builds one of the workspace's programs.

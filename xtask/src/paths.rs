@@ -26,3 +26,8 @@ pub fn target() -> PathBuf {
         None => cache().join("target"),
     }
 }
+
+/// The directory of compiled code that the nodes of all tests share.
+pub fn wasm_cache() -> PathBuf {
+    target().join("debug/wasm-cache")
+}

@@ -34,7 +34,8 @@ pub fn life(args: &[String]) -> Result<()> {
 
 pub fn life_command(args: &[String]) -> Result<Command> {
     let (profile, args) = Profile::Dev.or_release(args);
-    let mut command = with_node(Path::new("python3"), &cargo::build(profile, "commons")?);
+    let mut command = with_node(Path::new("python3"), &cargo::build_tested_node(profile)?);
+    command.env("COMMONS_WASM_CACHE", paths::wasm_cache());
     // `-B` keeps compiled modules out of the checkout.
     command.args(["-B", "tests/life"]).args(args);
     Ok(command)
@@ -67,7 +68,7 @@ pub fn openapi(_: &[String]) -> Result<()> {
 /// Runs a black-box program of `tests` against the development node, or against the release node with `--release`.
 pub fn against_node(program: &str, args: &[String]) -> Result<Command> {
     let (profile, args) = Profile::Dev.or_release(args);
-    let node = cargo::build(profile, "commons")?;
+    let node = cargo::build_tested_node(profile)?;
     let mut command = with_node(&cargo::build(Profile::Dev, program)?, &node);
     command.args(args);
     Ok(command)

@@ -85,7 +85,7 @@ pub fn released_data() -> Result<()> {
     let node = cargo::build(Profile::Dev, "commons")?;
     let run = |program, args: &[&str]| {
         let mut command = Command::new("python3");
-        command.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
+        command.env("COMMONS_WASM_CACHE", paths::wasm_cache());
         run_within(30, command.args(["-B", program]).arg(&node).args(args).current_dir(paths::root()))
     };
     run("tests/released/unchanged.py", &[])?;

@@ -70,11 +70,12 @@ pub fn tests() -> Result<()> {
 
 /// Builds the programs that tests start, and the tests.
 pub fn build() -> Result<()> {
+    cargo::build_tested_node(Profile::Dev)?;
     run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &["build", "--bins", "--examples", "--tests"])?)
 }
 
 pub fn ci_tests() -> Result<()> {
-    nextest::run(&cargo::build(Profile::Dev, "commons")?, &[], &format!("{} - package(=simulations)", tiers::ci()))
+    nextest::run(&cargo::build_tested_node(Profile::Dev)?, &[], &format!("{} - package(=simulations)", tiers::ci()))
 }
 
 /// Compiles the tests that [`scenarios`] runs. At the lowest priority, it gets the time that the other tests leave idle.
@@ -104,11 +105,11 @@ pub fn doc_tests() -> Result<()> {
 
 /// Checks the binary against the recorded API, flags, data directories, export, backup and scripts of every release.
 pub fn released() -> Result<()> {
-    let node = cargo::build(Profile::Dev, "commons")?;
+    let node = cargo::build_tested_node(Profile::Dev)?;
     let run = |minutes, program| {
         let mut command = Command::new("python3");
         // Without a shared cache, every node would compile the script engine again.
-        command.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
+        command.env("COMMONS_WASM_CACHE", paths::wasm_cache());
         run_within(minutes, command.args(["-B", program]).arg(&node).current_dir(paths::root()))
     };
     // Each runs even if an earlier one has failed, so that one run reports every break.
