@@ -14,7 +14,7 @@ from shop import ACCOUNT, Account, Shop
 from cluster import Cluster
 
 DATABASE = "field"
-CUSTOMERS, JOBS = f"{DATABASE}/customers", f"{DATABASE}/jobs"
+CUSTOMERS, JOBS, VISITS = f"{DATABASE}/customers", f"{DATABASE}/jobs", f"{DATABASE}/visits"
 TOPIC = "fieldwork"
 KEEP = 5 * DAY
 # An upload that no record takes is deleted after this time.

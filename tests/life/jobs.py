@@ -17,7 +17,7 @@ import command
 import days
 import job_invariants as checks
 from clock import DAY, PATIENCE, wait_while
-from job_invariants import CUSTOMERS, DATABASE, JOBS, KEEP, LATE, TOPIC
+from job_invariants import CUSTOMERS, DATABASE, JOBS, KEEP, LATE, TOPIC, VISITS
 from oracle import Job, require
 from release import toml
 from shop import ACCOUNT, Account, Erased, Shop
@@ -38,11 +38,12 @@ def project(shop: Shop, renames: int) -> dict[str, Any]:
         "numbers": {"number": {"format": "J-{n}"}},
         "references": {"customer": "customers cascade"},
     }
+    visits = {"topic": TOPIC, "references": {"job": "jobs cascade"}}
     # The partner has no such path, so every event becomes a dead letter.
     failing = {"webhook_url": f"{shop.partner.url}/nowhere", "max_attempts": 1}
     return {
         "name": "fieldwork",
-        "databases": {DATABASE: {"tables": {"customers": common, "jobs": common | jobs}}},
+        "databases": {DATABASE: {"tables": {"customers": common, "jobs": common | jobs, "visits": visits}}},
         "topics": {TOPIC: {"groups": {"failing": failing}}},
     }
 
@@ -110,7 +111,10 @@ def create(shop: Shop, customer: str, files: list[Any], variant: str = "") -> st
 
 
 def add_customer(shop: Shop, variant: str) -> None:
-    """One job has a file replaced, and another is deleted. They share a file, and one upload stays unused."""
+    """One job has a file replaced, and another is deleted. They share a file, and one upload stays unused.
+
+    Each job has a visit, which has no history and is deleted.
+    """
     if not shop.job_numbers:
         push(shop, 0)
     account, customer = shop.account, f"c{len(shop.job_numbers)}"
@@ -121,6 +125,9 @@ def add_customer(shop: Shop, variant: str) -> None:
     files = [shared, upload(shop, customer)]
     account.call("db.Update", table=JOBS, id=kept, record={checks.file_field(account): files})
     shop.oracle.jobs[kept].files = [file["id"] for file in files]
+    for job in [kept, deleted]:
+        account.call("db.Create", table=VISITS, record={"id": job, "job": job, "note": checks.secret(customer)})
+    account.call("db.Delete", table=VISITS, id=kept)
     account.call("db.Delete", table=JOBS, id=deleted)
     shop.oracle.jobs[deleted].deleted = shop.clock.now()
     shop.uploads[store(shop, "nobody")["id"]] = shop.clock.now()

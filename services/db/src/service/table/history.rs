@@ -61,8 +61,7 @@ pub struct Recorder {
 impl Recorder {
     /// Returns a recorder for the table's first part, if the table keeps a history.
     pub fn if_wanted(tx: &Tx) -> Result<Option<Recorder>> {
-        let is_wanted = !tx.get_or_default(&RULES)?.rules.read.is_empty() || tx.get(&WATCHED)?.is_some();
-        is_wanted.then(|| Recorder::load(tx)).transpose()
+        is_wanted(tx)?.then(|| Recorder::load(tx)).transpose()
     }
 
     fn load(tx: &Tx) -> Result<Recorder> {
@@ -98,6 +97,15 @@ impl Recorder {
         }
         tx.put(&TALLY, &self.tally)
     }
+}
+
+fn is_wanted(rows: &impl Read) -> Result<bool> {
+    Ok(!rows.get_or_default(&RULES)?.rules.read.is_empty() || rows.get(&WATCHED)?.is_some())
+}
+
+/// Returns whether the table keeps a history, or may still have records from when it did.
+pub fn may_have_records(rows: &impl Read) -> Result<bool> {
+    Ok(rows.get(&TALLY)?.is_some() || is_wanted(rows)?)
 }
 
 /// Returns the record that the change with this version replaced, if this part still has it.

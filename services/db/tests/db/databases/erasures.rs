@@ -3,6 +3,47 @@
 use super::history::{erase, firm, ops, tables, undelete};
 use super::*;
 use service_support_common::user_tables::EraseUserRequest;
+use std::time::Duration;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// Returns the table and the id of each erasure that a restore would list.
+fn listed(s: &Sandbox) -> Vec<String> {
+    let all = s.ask::<inner::ListErasuresRequest>(json!({"database": "app", "since": "1969-12-31T00:00:00Z"})).unwrap();
+    all.erasures.iter().map(|it| format!("{} {}", it.table, it.id)).collect()
+}
+
+fn delete_user(s: &Sandbox, id: &str) {
+    s.ask::<EraseUserRequest>(json!({"attempt": {"key": id, "id": id, "database": "app/"}})).unwrap();
+    settle(s);
+}
+
+/// Returns a topic that has received all that the database has sent.
+fn topic_of(s: &Sandbox) -> Sandbox {
+    let topic = Sandbox::new(service_event::service());
+    for message in s.sent() {
+        match message.request.get("events") {
+            Some(_) => drop(topic.ask::<service_event::PublishBatchRequest>(message.request).unwrap()),
+            None => drop(topic.ask::<service_event::EraseEventsRequest>(message.request).unwrap()),
+        }
+    }
+    topic
+}
+
+/// Returns tables without histories, of which only the last has these declarations.
+fn chain(mut checks: Value) -> Value {
+    checks["references"] = json!({"job": "jobs cascade"});
+    json!({"customers": {}, "jobs": {"references": {"customer": "customers cascade"}}, "checks": checks})
+}
+
+/// Gives the customers `c` and `d` a job with a check each, and deletes those jobs.
+fn delete_jobs(s: &Sandbox) {
+    for (id, text) in [("c", "Secret"), ("d", "Public")] {
+        let check = create("checks", id, json!({"job": id, "text": text}));
+        write(s, [create("customers", id, json!({})), create("jobs", id, json!({"customer": id})), check]);
+        write(s, [delete("jobs", id)]);
+    }
+}
 
 #[test]
 fn an_erasure_reaches_records_that_were_deleted_or_brought_back_earlier() {
@@ -21,9 +62,7 @@ fn an_erasure_reaches_records_that_were_deleted_or_brought_back_earlier() {
         );
         assert_eq!([visible(&s, None, "jobs"), visible(&s, None, "notes")], ["x", "n"]);
         refused(undelete(&s, None, "customers", "c"), NOT_FOUND, "");
-        let listed =
-            s.ask::<inner::ListErasuresRequest>(json!({"database": "app", "since": "1969-12-31T00:00:00Z"})).unwrap();
-        assert_eq!(Vec::from_iter(listed.erasures.iter().map(|it| (&*it.table, &*it.id))), [("customers", "c")]);
+        assert_eq!(listed(&s), ["customers c"]);
     }
 }
 
@@ -35,25 +74,64 @@ fn deleting_a_user_erases_even_if_their_record_is_gone() {
         let s = firm(2);
         set_schema(&s, json!({"tables": of_users})).unwrap();
         write(&s, is_deleted_first.then(|| delete("customers", "c")));
-        s.ask::<EraseUserRequest>(json!({"attempt": {"key": "c", "id": "c", "database": "app/"}})).unwrap();
-        settle(&s);
+        delete_user(&s, "c");
         assert_eq!(["customers", "jobs", "checks"].map(|table| ops(&s, None, table, "")), [""; 3]);
     }
+}
+
+/// A restore finds the other records of deleted users by itself.
+#[test]
+fn the_erasure_of_a_user_is_listed_if_a_history_had_their_deleted_record() {
+    for with_history in ["customers", "jobs"] {
+        let mut tables = chain(json!({}));
+        tables["customers"]["ids"] = "users".into();
+        tables[with_history]["history"] = json!({"keep": "30d"});
+        let s = with_tables(tables);
+        for id in ["deleted", "again", "stored"] {
+            write(&s, [create("customers", id, json!({})), create("jobs", id, json!({"customer": id}))]);
+        }
+        write(&s, [delete("customers", "deleted"), delete("customers", "again")]);
+        write(&s, [create("customers", "again", json!({}))]);
+        ["again", "deleted", "stored", "unknown"].into_iter().for_each(|id| delete_user(&s, id));
+        assert_eq!(listed(&s), ["customers again", "customers deleted"]);
+    }
+}
+
+#[test]
+fn an_erasure_reaches_the_events_of_deleted_records_that_no_history_has() {
+    for expired in [&[][..], &["jobs"], &["checks"], &["jobs", "checks"]] {
+        let mut tables = chain(json!({"topic": "news"}));
+        expired.iter().for_each(|table| tables[table]["history"] = json!({"keep": "1d"}));
+        let s = with_tables(tables);
+        delete_jobs(&s);
+        (0..3).for_each(|_| s.advance(DAY));
+        erase(&s, "customers", "c");
+        let events = json!(topic_of(&s).ask::<service_event::ReadRequest>(json!({"topic": "news"})).unwrap());
+        assert_eq!(["Secret", "Public"].map(|text| events.to_string().matches(text).count()), [0, 2], "{expired:?}");
+    }
+}
+
+#[test]
+fn an_erasure_reaches_the_watchers_copies_of_deleted_records_that_no_history_has() {
+    let s = with_tables(chain(json!({"rules": {"read": "text == $user"}})));
+    write(&s, [create("checks", "first", json!({}))]);
+    delete_jobs(&s);
+    let watched = || {
+        let request = json!({"table": "app/checks", "after": 1, "records": true});
+        json!(s.items(serde_json::from_value::<WatchRequest>(request).unwrap()).unwrap()).to_string()
+    };
+    assert!(watched().contains("Secret"));
+    erase(&s, "customers", "c");
+    assert!(watched().contains("Public") && !watched().contains("Secret"));
 }
 
 #[test]
 fn an_erasure_hides_its_records_in_the_events_of_a_topic() {
     let s = with_tables(json!({"customers": {"topic": "news"}}));
-    let topic = Sandbox::new(service_event::service());
     write(&s, [create("customers", "c", json!({"name": "Secret"})), create("customers", "d", json!({"name": "Dora"}))]);
     erase(&s, "customers", "c");
     write(&s, [create("customers", "c", json!({"name": "Carl"}))]);
-    for message in s.sent() {
-        match message.request.get("events") {
-            Some(_) => drop(topic.ask::<service_event::PublishBatchRequest>(message.request).unwrap()),
-            None => drop(topic.ask::<service_event::EraseEventsRequest>(message.request).unwrap()),
-        }
-    }
+    let topic = topic_of(&s);
     let read = topic.ask::<service_event::ReadRequest>(json!({"topic": "news"})).unwrap().events;
     let consumed =
         topic.items(service_event::ConsumeRequest::default().topic("news".into()).offset(sdk::Time(-1))).unwrap();

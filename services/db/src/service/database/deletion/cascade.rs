@@ -35,7 +35,8 @@ pub static STACK: Table<(String, i64), Visit> = Table::new("cascade_stack");
 pub static OUTCOMES: Table<String, CascadeOutcome> = Table::new("cascade_outcomes").expiring_with_grace();
 /// The running cascades that erase their records, by id.
 pub static ERASING: Table<String, Eraser> = Table::new("cascade_erasures");
-/// The calls of `Erase` by their time, table and id, so that a restore can list those that it undoes.
+/// The erasures by their time, table and id, so that a restore can list those that it undoes. That of a deleted user is
+/// here only if a history had their deleted record, because a restore finds a stored record without a user by itself.
 pub static ERASED: Table<(i64, (String, String)), ()> = Table::new("erased");
 
 /// What has asked for an erasure.
@@ -109,15 +110,17 @@ pub fn end(tx: &mut Tx, schema: &Schema, cascade: &Cascade, outcome: &CascadeOut
 /// Erases what the deleted records with this id have left in histories and events.
 pub fn erase_remains(tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), eraser: Eraser) -> Result<()> {
     if eraser == Eraser::Call {
-        tx.put_at(&ERASED, &(tx.now().0, (table.into(), id.into())), &())?;
+        list_erasure(tx, table, id)?;
     }
     let last = TableState::load(&tx.read_section(table))?.head.version;
-    if !schema.source.with_history.is_empty() {
-        removal::begin_purge(tx, &(table.into(), (id.into(), last)), 0)?;
-    }
+    removal::begin_purge(tx, schema, &(table.into(), (id.into(), last)), 0)?;
     let mut events = Events::new("");
     events.erase(tx, schema, (table, id), last)?;
     events.publish(tx)
+}
+
+pub fn list_erasure(tx: &mut Tx, table: &str, id: &str) -> Result<()> {
+    tx.put_at(&ERASED, &(tx.now().0, (table.into(), id.into())), &())
 }
 
 pub fn outcome(view: &View, req: AwaitCascadeRequest) -> Result<CascadeOutcome> {

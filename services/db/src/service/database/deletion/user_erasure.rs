@@ -7,6 +7,7 @@ use super::cascade::{self, Eraser};
 use super::erasure;
 use crate::api::inner::*;
 use crate::api::*;
+use crate::service::database::integrity::history_rows::{DETACHED, ENTRIES};
 use crate::service::database::integrity::{marks, user_tables};
 use crate::service::database::schema::{Schema, catalog};
 use crate::service::table::part;
@@ -46,6 +47,7 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
     let (mut progress, mut has_begun) = (Progress::Done, false);
     for table in tables {
         if !part::has(&tx.read_section(table), id)? {
+            list_if_deleted_earlier(tx, &schema, table, id)?;
             cascade::erase_remains(tx, &schema, (table, id), Eraser::DeletedUser)?;
             continue;
         }
@@ -58,6 +60,7 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
         if has_begun {
             return Ok(Progress::Ready);
         }
+        list_if_deleted_earlier(tx, &schema, table, id)?;
         has_begun = begin(tx, &schema, table, id)?;
         if !has_begun {
             return Ok(Progress::Waiting);
@@ -67,6 +70,21 @@ fn erase(tx: &mut Tx, id: &str) -> Result<Progress> {
         }
     }
     Ok(progress)
+}
+
+/// Lists the erasure for restores, if a history has entries of a deleted record with the user's id or of its cascade.
+fn list_if_deleted_earlier(tx: &mut Tx, schema: &Schema, table: &str, id: &str) -> Result<()> {
+    if schema.source.with_history.is_empty() {
+        return Ok(());
+    }
+    let stored_since = part::created(&tx.read_section(table), id)?.unwrap_or(i64::MAX);
+    let [from, to] = [0, stored_since].map(|created| ((id.to_string(), created), 0));
+    let mut is_found = tx.read_section(table).scan(&ENTRIES).from(&from).before(&to).first()?.is_some();
+    let [from, to] = [from, to].map(|(incarnation, _)| ((table.to_string(), incarnation), (String::new(), 0)));
+    for child in &schema.source.with_history {
+        is_found |= tx.read_section(child).scan(&DETACHED).from(&from).before(&to).first()?.is_some();
+    }
+    if is_found { cascade::list_erasure(tx, table, id) } else { Ok(()) }
 }
 
 /// Begins a record's cascade and takes its first step, which completes a small one. Returns false if it must wait.

@@ -3,6 +3,7 @@
 //! [`history_rows`] has its stored form, and [`removal`] deletes its entries. This is not the short
 //! [history for watchers](crate::service::table::history).
 
+pub mod former_owners;
 pub mod removal;
 
 use super::integrity::fields::Data;

@@ -3,11 +3,12 @@
 //! A *purge* deletes all entries of an erased record. It goes on to the incarnation that the record has brought back,
 //! and to the deleted records that had a `cascade` reference to it.
 
+use super::former_owners::{self, Child, FORMER_OWNERS, Owners};
 use crate::api::inner::*;
 use crate::service::database::events::Events;
 use crate::service::database::files;
 use crate::service::database::integrity::history_rows::{
-    self, Action, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
+    self, Action, DELETED, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
 };
 use crate::service::database::schema::{Schema, catalog};
 use crate::service::record::stored;
@@ -70,6 +71,7 @@ pub fn trim(tx: &mut Tx, req: TrimHistoryRequest) -> Result<Done> {
     }
     let Some(state) = tx.read_section(table).get(&STATE)? else { return Ok(Done {}) };
     let (keep, time, mut step) = (Duration::from_secs(state.keep_secs), tx.retention_time()?, Step::default());
+    let schema = catalog::load(tx)?;
     let oldest = tx.read_section(table).scan(&ORDER).take(STEP_ROWS.get())?;
     let mut pause = if oldest.is_empty() { keep } else { STEP_PAUSE };
     for (version, incarnation) in oldest {
@@ -80,6 +82,12 @@ pub fn trim(tx: &mut Tx, req: TrimHistoryRequest) -> Result<Done> {
             pause = Duration::from_nanos(left_ns + 1).max(TRIM_PAUSE);
             break;
         }
+        if entry.action == Action::Delete
+            && tx.read_section(table).get_at(&DELETED, &version)?.is_some()
+            && let Some(owners) = Owners::of_entry(tx, &schema, table, entry.at, &entry.parents)?
+        {
+            owners.store(&mut tx.section(table), &key.0, version)?;
+        }
         step.remove(tx, table, &key, &entry)?;
         if !step.has_room() {
             break;
@@ -88,8 +96,11 @@ pub fn trim(tx: &mut Tx, req: TrimHistoryRequest) -> Result<Done> {
     trim_after(&mut tx.section(table), pause).map(|()| Done {})
 }
 
-/// Begins the purge of the incarnations of an id, from the version `first` to that in `key`.
-pub fn begin_purge(tx: &mut Tx, key: &RecordKey, first: i64) -> Result<()> {
+/// Begins the purge of the incarnations of an id, from the version `first` to that in `key`, unless it would find nothing.
+pub fn begin_purge(tx: &mut Tx, schema: &Schema, key: &RecordKey, first: i64) -> Result<()> {
+    if schema.source.with_history.is_empty() && former_owners::find_child(tx, schema, (key, first))?.is_none() {
+        return Ok(());
+    }
     let earlier = tx.get_at(&PURGES, key)?;
     tx.put_at(&PURGES, key, &earlier.map_or(first, |earlier| earlier.min(first)))?;
     if tx.timer(PURGE_TIMER)?.is_some() { Ok(()) } else { purge_after(tx, Duration::ZERO) }
@@ -115,6 +126,7 @@ pub fn purge(tx: &mut Tx, _: PurgeHistoryRequest) -> Result<Done> {
         }
         step.purge_entries(tx, &schema, (&key, first), &mut events)?;
         step.purge_children(tx, &schema, (&key, first))?;
+        step.purge_children_without_history(tx, &schema, (&key, first), &mut events)?;
         if step.has_room() {
             tx.delete_at(&PURGES, &key)?;
             step.rows += 1;
@@ -160,7 +172,7 @@ impl Step {
                 break;
             };
             match entry.action {
-                Action::Undelete(revived) => begin_purge(tx, &(table.clone(), (id.clone(), revived)), revived)?,
+                Action::Undelete(revived) => begin_purge(tx, schema, &(table.clone(), (id.clone(), revived)), revived)?,
                 Action::Delete => events.erase(tx, schema, (table, id), key.1)?,
                 Action::Create | Action::Update => {}
             }
@@ -181,11 +193,29 @@ impl Step {
                 let entry = tx.read_section(child).get_at(&ENTRIES, &(incarnation.clone(), link.1.1))?;
                 if let Some(entry) = entry.filter(|entry| entry.action == Action::Delete) {
                     self.bytes += entry.old.len();
-                    begin_purge(tx, &(child.clone(), incarnation.clone()), incarnation.1)?;
+                    begin_purge(tx, schema, &(child.clone(), incarnation.clone()), incarnation.1)?;
                 }
                 tx.section(child).delete_at(&DETACHED, &link)?;
                 self.rows += 1;
             }
+        }
+        Ok(())
+    }
+
+    /// Like [`Step::purge_children`], for the deleted records that only their [former owners](former_owners) lead to.
+    fn purge_children_without_history(
+        &mut self,
+        tx: &mut Tx,
+        schema: &Schema,
+        purge: (&RecordKey, i64),
+        events: &mut Events,
+    ) -> Result<()> {
+        while self.has_room() {
+            let Some(Child { table, row, incarnation }) = former_owners::find_child(tx, schema, purge)? else { break };
+            events.erase(tx, schema, (table, &incarnation.0), row.1)?;
+            begin_purge(tx, schema, &(table.into(), incarnation.clone()), incarnation.1)?;
+            tx.section(table).delete_at(&FORMER_OWNERS, &row)?;
+            self.rows += 1;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use super::{Stored, Transaction};
 use crate::api::*;
 use crate::service::database::conversion::guard::{self, Written};
 use crate::service::database::files;
+use crate::service::database::history::former_owners::Owners;
 use crate::service::database::history::{self, Cause, Change, removal};
 use crate::service::database::integrity::fields::{self, Data};
 use crate::service::database::integrity::history_rows::{self, Action};
@@ -31,8 +32,12 @@ impl<'a> Transaction<'a> {
     /// Carries out a deletion, and returns the version at which its first record was deleted.
     pub fn carry_out(&mut self, tx: &mut Tx, plan: Plan<'a>) -> Result<i64> {
         let (mut causes, mut first) = (self.causes(tx, &plan)?.into_iter(), None);
+        let mut owners = if self.events.erases { vec![] } else { Owners::of_plan(tx, self.schema, &plan)? }.into_iter();
         for (table, record) in plan.deleted {
             let version = self.remove(tx, table, &record, causes.next().unwrap_or_default())?;
+            if let Some(owners) = owners.next().flatten() {
+                owners.store(&mut tx.section(&table.name), &(record.id, record.created), version)?;
+            }
             first.get_or_insert(version);
         }
         for (table, record, data) in plan.updated {
@@ -88,9 +93,7 @@ impl<'a> Transaction<'a> {
         }
         if self.events.erases {
             self.events.erase(tx, self.schema, (&table.name, &record.id), version)?;
-            if !self.schema.source.with_history.is_empty() {
-                removal::begin_purge(tx, &history_rows::key_of(&table.name, record), record.created)?;
-            }
+            removal::begin_purge(tx, self.schema, &history_rows::key_of(&table.name, record), record.created)?;
         }
         Ok(version)
     }
