@@ -41,6 +41,9 @@ wire::api_types! {
         /// Its id.
         #[schemars(transform = ID.on())]
         pub id: String,
+        /// Its first version. Earlier events with its id are those of another record.
+        #[schemars(transform = VERSION.on())]
+        pub created: i64,
         /// Its last version. Later events with its id are those of another record.
         #[schemars(transform = VERSION.on())]
         pub version: i64,

@@ -9,17 +9,20 @@
 use crate::api::ErasedRecord;
 use sdk::prelude::*;
 
-/// The time and the version of the last event to which each erasure applies, by its table and the id of its record.
-pub static ERASED: Table<(String, String), (Time, i64)> = Table::new("erased");
+/// The time of the last event and the first version to which each erasure applies, by its table, the id of its record and
+/// its last version.
+pub static ERASED: Table<((String, String), i64), (Time, i64)> = Table::new("erased");
 
 /// The most erasures that one command looks at to delete them.
 const FORGOTTEN_MAX: usize = 1000;
+/// The most erasures of one id that are compared with an event, beginning with the first that ends at or after it.
+const COMPARED_MAX: usize = 100;
 
 pub fn add(tx: &mut Tx, table: &str, records: &[ErasedRecord], until: Time) -> Result<()> {
-    for ErasedRecord { id, version } in records {
-        let key = (table.to_string(), id.clone());
-        let version = tx.get_at(&ERASED, &key)?.map_or(*version, |(_, earlier)| earlier.max(*version));
-        tx.put_at(&ERASED, &key, &(until, version))?;
+    for ErasedRecord { id, created, version } in records {
+        let key = ((table.to_string(), id.clone()), *version);
+        let first = tx.get_at(&ERASED, &key)?.map_or(*created, |(_, earlier)| earlier.min(*created));
+        tx.put_at(&ERASED, &key, &(until, first))?;
     }
     Ok(())
 }
@@ -42,8 +45,10 @@ pub fn applies(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool>
     let Some((table, id)) = table_of(message).zip(message.0.get("id").and_then(|id| id.as_str())) else {
         return Ok(false);
     };
-    let version = message.0.get("version").and_then(|version| version.as_i64());
-    Ok(rows.get_at(&ERASED, &(table, id.into()))?.is_some_and(|(until, last)| at <= until && version <= Some(last)))
+    let version = message.0.get("version").and_then(|version| version.as_i64()).unwrap_or(0);
+    let [from, to] = [version, i64::MAX].map(|version| ((table.clone(), id.to_string()), version));
+    let erasures = rows.scan(&ERASED).from(&from).before(&to).take(COMPARED_MAX)?;
+    Ok(erasures.iter().any(|(_, (until, first))| at <= *until && *first <= version))
 }
 
 /// Removes the records from a message if they have been erased.

@@ -42,6 +42,16 @@ pub const PROBES: &[Probe] = &[
         call(on, "Create", json!({"table": "a/t", "record": {"text": MARK}}));
         shows(on, age, "History", json!({"table": "a/t"}), MARK)
     }),
+    ("db", "The id and the owners of a deleted record that has events, for an erasure", |on, age| {
+        let owned = json!({"topic": "news", "references": {"owner": "owners cascade"}});
+        call(on, "SetSchema", json!({"database": "a", "tables": {"owners": {}, "t": owned}}));
+        call(on, "Create", json!({"table": "a/owners", "record": {"id": "o"}}));
+        call(on, "Create", json!({"table": "a/t", "record": {"id": "r", "owner": "o"}}));
+        call(on, "Delete", json!({"table": "a/t", "id": "r"}));
+        on.advance(age);
+        call(on, "Erase", json!({"table": "a/owners", "id": "o"}));
+        on.sent().iter().any(|message| message.request["records"][0]["id"] == "r")
+    }),
     ("db", "The link of `BeginUpload`", |on, age| {
         let space = with_file_field(on);
         let begun = call(on, "BeginUpload", json!({"table": "a/t", "field": "f", "name": "a"}));

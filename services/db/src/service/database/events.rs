@@ -11,6 +11,7 @@ use service_event::changes::{self, PublishChangesRequest};
 use service_event::fields::Alteration;
 use service_event::{EraseEventsRequest, ErasedRecord, News, PublishBatchRequest, UpgradeEventsRequest};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// An event omits the old and the new record if together they are larger than this.
 const EVENT_BYTES_MAX: usize = 128 << 10;
@@ -47,10 +48,17 @@ impl Events {
         Events { user: user.into(), on_behalf_of: String::new(), erases: false, by_topic, bytes: 0, changes, erased }
     }
 
-    /// Hides what an id has held up to this version, from watchers and in the events of the table's topics.
-    pub fn erase(&mut self, tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), version: i64) -> Result<()> {
+    /// Hides what an id has held in these versions, from watchers and in the events of the table's topics.
+    pub fn erase(
+        &mut self,
+        tx: &mut Tx,
+        schema: &Schema,
+        (table, id): (&str, &str),
+        versions: RangeInclusive<i64>,
+    ) -> Result<()> {
+        let (created, version) = versions.into_inner();
         for topic in topics(tx, schema, table) {
-            let record = ErasedRecord::default().id(id.into()).version(version);
+            let record = ErasedRecord::default().id(id.into()).created(created).version(version);
             self.erased.entry((topic, format!("{}{table}", tx.key()))).or_default().push(record);
         }
         history::erase(&mut tx.section(table), id, version)

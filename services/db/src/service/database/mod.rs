@@ -228,7 +228,7 @@ fn register_history(service: Service) -> Service {
         .table(&history_rows::ORDER)
         .table(&history_rows::DELETED)
         .table(&history_rows::DETACHED)
-        .table(&history::former_owners::FORMER_OWNERS)
+        .table(&history::former_owners::BY_FORMER_OWNER)
         .table(&history::removal::PURGES)
         .table(&cascade::ERASING)
         .table(&cascade::ERASED)

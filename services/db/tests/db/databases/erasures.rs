@@ -30,6 +30,11 @@ fn topic_of(s: &Sandbox) -> Sandbox {
     topic
 }
 
+fn secret_and_public_events(s: &Sandbox) -> [usize; 2] {
+    let events = json!(topic_of(s).ask::<service_event::ReadRequest>(json!({"topic": "news"})).unwrap());
+    ["Secret", "Public"].map(|text| events.to_string().matches(text).count())
+}
+
 /// Returns tables without histories, of which only the last has these declarations.
 fn chain(mut checks: Value) -> Value {
     checks["references"] = json!({"job": "jobs cascade"});
@@ -106,8 +111,45 @@ fn an_erasure_reaches_the_events_of_deleted_records_that_no_history_has() {
         delete_jobs(&s);
         (0..3).for_each(|_| s.advance(DAY));
         erase(&s, "customers", "c");
-        let events = json!(topic_of(&s).ask::<service_event::ReadRequest>(json!({"topic": "news"})).unwrap());
-        assert_eq!(["Secret", "Public"].map(|text| events.to_string().matches(text).count()), [0, 2], "{expired:?}");
+        assert_eq!(secret_and_public_events(&s), [0, 2], "{expired:?}");
+    }
+}
+
+#[test]
+fn an_erasure_follows_a_reference_that_was_removed_after_the_deletion() {
+    let mut tables = chain(json!({"topic": "news"}));
+    let s = with_tables(tables.clone());
+    delete_jobs(&s);
+    tables["jobs"] = json!({});
+    set_schema(&s, json!({"tables": tables})).unwrap();
+    erase(&s, "customers", "c");
+    assert_eq!(secret_and_public_events(&s), [0, 2]);
+}
+
+#[test]
+fn an_erasure_reaches_past_an_undone_deletion_whose_entries_have_expired() {
+    let mut tables = chain(json!({"topic": "news"}));
+    tables["jobs"]["history"] = json!({"keep": "1d"});
+    let s = with_tables(tables);
+    delete_jobs(&s);
+    undelete(&s, None, "jobs", "c").unwrap();
+    (0..3).for_each(|_| s.advance(DAY));
+    erase(&s, "customers", "c");
+    assert_eq!(secret_and_public_events(&s), [0, 2]);
+}
+
+#[test]
+fn an_erasure_spares_the_events_of_an_earlier_record_with_the_same_id() {
+    for (declared, is_deleted) in [(json!({}), false), (json!({}), true), (json!({"history": {"keep": "1d"}}), true)] {
+        let mut tables = chain(declared);
+        tables["checks"]["topic"] = "news".into();
+        let s = with_tables(tables);
+        delete_jobs(&s);
+        let check = create("checks", "d", json!({"job": "new", "text": "Secret"}));
+        write(&s, [create("jobs", "new", json!({"customer": "c"})), check]);
+        write(&s, is_deleted.then(|| delete("checks", "d")));
+        erase(&s, "customers", "c");
+        assert_eq!(secret_and_public_events(&s), [0, 2]);
     }
 }
 

@@ -115,7 +115,7 @@ pub fn erase_remains(tx: &mut Tx, schema: &Schema, (table, id): (&str, &str), er
     let last = TableState::load(&tx.read_section(table))?.head.version;
     removal::begin_purge(tx, schema, &(table.into(), (id.into(), last)), 0)?;
     let mut events = Events::new("");
-    events.erase(tx, schema, (table, id), last)?;
+    events.erase(tx, schema, (table, id), 0..=last)?;
     events.publish(tx)
 }
 

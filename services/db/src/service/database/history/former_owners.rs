@@ -2,7 +2,9 @@
 //! belonged to it. An erasure finds those copies through these rows, unless a history has the deletion.
 
 use crate::service::database::events;
-use crate::service::database::integrity::history_rows::{Incarnation, Parent, RecordKey, Relation};
+use crate::service::database::integrity::history_rows::{
+    self, Action, DELETED, Incarnation, Parent, RecordKey, Relation,
+};
 use crate::service::database::integrity::references::{self, Plan};
 use crate::service::database::schema::{OnDelete, Schema, TableSchema};
 use crate::service::record::stored;
@@ -13,9 +15,9 @@ use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 /// The deleted records of the table in this section, by their owner and the version of their deletion.
-pub static FORMER_OWNERS: Table<(RecordKey, i64), Incarnation> = Table::new("former_owners").expiring_with_grace();
+pub static BY_FORMER_OWNER: Table<(RecordKey, i64), Incarnation> = Table::new("former_owners").expiring_with_grace();
 
-/// An event, its dead letter and that letter's copy in another topic are gone after this time.
+/// An event, its dead letter and the copy in the topic of dead letters are gone after this time.
 const EVENTS_LAST: Duration = Duration::from_secs(45 * 86_400);
 
 /// The owners of one deleted record, and until when they are needed.
@@ -45,16 +47,37 @@ impl Owners {
         Ok(all)
     }
 
-    /// Returns the owners of a record that was deleted at the time `at`, if they are needed after its entry has expired.
-    pub fn of_entry(tx: &Tx, schema: &Schema, table: &str, at: Time, parents: &[Parent]) -> Result<Option<Owners>> {
-        let until = lifetime_of_copies(tx, schema, table)?.map(|lifetime| at.plus(lifetime));
-        Ok(until.filter(|until| *until > tx.now()).map(|until| Owners { parents: parents.to_vec(), until }))
-    }
-
     pub fn store(self, section: &mut Tx, incarnation: &Incarnation, version: i64) -> Result<()> {
         let mut owners = self.parents.into_iter().filter(|parent| parent.relation == Relation::Owner);
-        owners
-            .try_for_each(|owner| section.put_at_until(&FORMER_OWNERS, &(owner.key, version), incarnation, self.until))
+        owners.try_for_each(|owner| {
+            section.put_at_until(&BY_FORMER_OWNER, &(owner.key, version), incarnation, self.until)
+        })
+    }
+}
+
+/// Keeps what an erasure needs of an entry that expires from a history: the owners of a deleted record, or the incarnation
+/// that an undone deletion has brought back. That incarnation counts as belonging to the new one.
+pub fn outlast(
+    tx: &mut Tx,
+    schema: &Schema,
+    table: &str,
+    (incarnation, version): &(Incarnation, i64),
+    entry: &history_rows::Entry,
+) -> Result<()> {
+    let (parents, owned) = match entry.action {
+        Action::Delete if tx.read_section(table).get_at(&DELETED, version)?.is_some() => {
+            (entry.parents.clone(), incarnation.clone())
+        }
+        Action::Undelete(revived) => {
+            let successor = Parent { key: (table.into(), incarnation.clone()), relation: Relation::Owner };
+            (vec![successor], (incarnation.0.clone(), revived))
+        }
+        _ => return Ok(()),
+    };
+    let until = lifetime_of_copies(tx, schema, table)?.map(|lifetime| entry.at.plus(lifetime));
+    match until.filter(|until| *until > tx.now()) {
+        Some(until) => Owners { parents, until }.store(&mut tx.section(table), &owned, *version),
+        None => Ok(()),
     }
 }
 
@@ -79,7 +102,7 @@ fn lifetime_of_copies(rows: &impl Read, schema: &Schema, table: &str) -> Result<
 /// A deleted record that belonged to an erased one.
 pub struct Child<'a> {
     pub table: &'a str,
-    /// Its key in [`FORMER_OWNERS`].
+    /// Its key in [`BY_FORMER_OWNER`].
     pub row: (RecordKey, i64),
     pub incarnation: Incarnation,
 }
@@ -91,12 +114,13 @@ pub fn find_child<'a>(
     ((table, (id, last)), first): (&RecordKey, i64),
 ) -> Result<Option<Child<'a>>> {
     let bound = |created: i64| ((table.clone(), (id.clone(), created)), 0);
-    for (child, ..) in schema.referrers(table).into_iter().filter(|(.., to)| to.on_delete == OnDelete::Cascade) {
-        let section = rows.read_section(&child.name);
+    // The reference may have been changed or removed since, so any table can have such a record.
+    for child in schema.names() {
+        let section = rows.read_section(child);
         if let Some((row, incarnation)) =
-            section.scan(&FORMER_OWNERS).from(&bound(first)).before(&bound(last + 1)).first()?
+            section.scan(&BY_FORMER_OWNER).from(&bound(first)).before(&bound(last + 1)).first()?
         {
-            return Ok(Some(Child { table: &child.name, row, incarnation }));
+            return Ok(Some(Child { table: child, row, incarnation }));
         }
     }
     Ok(None)

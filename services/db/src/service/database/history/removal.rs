@@ -3,12 +3,12 @@
 //! A *purge* deletes all entries of an erased record. It goes on to the incarnation that the record has brought back,
 //! and to the deleted records that had a `cascade` reference to it.
 
-use super::former_owners::{self, Child, FORMER_OWNERS, Owners};
+use super::former_owners::{self, BY_FORMER_OWNER, Child};
 use crate::api::inner::*;
 use crate::service::database::events::Events;
 use crate::service::database::files;
 use crate::service::database::integrity::history_rows::{
-    self, Action, DELETED, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
+    self, Action, DETACHED, ENTRIES, Entry, Incarnation, ORDER, RecordKey, STATE, State,
 };
 use crate::service::database::schema::{Schema, catalog};
 use crate::service::record::stored;
@@ -82,12 +82,7 @@ pub fn trim(tx: &mut Tx, req: TrimHistoryRequest) -> Result<Done> {
             pause = Duration::from_nanos(left_ns + 1).max(TRIM_PAUSE);
             break;
         }
-        if entry.action == Action::Delete
-            && tx.read_section(table).get_at(&DELETED, &version)?.is_some()
-            && let Some(owners) = Owners::of_entry(tx, &schema, table, entry.at, &entry.parents)?
-        {
-            owners.store(&mut tx.section(table), &key.0, version)?;
-        }
+        former_owners::outlast(tx, &schema, table, &key, &entry)?;
         step.remove(tx, table, &key, &entry)?;
         if !step.has_room() {
             break;
@@ -126,7 +121,7 @@ pub fn purge(tx: &mut Tx, _: PurgeHistoryRequest) -> Result<Done> {
         }
         step.purge_entries(tx, &schema, (&key, first), &mut events)?;
         step.purge_children(tx, &schema, (&key, first))?;
-        step.purge_children_without_history(tx, &schema, (&key, first), &mut events)?;
+        step.purge_children_without_entries(tx, &schema, (&key, first), &mut events)?;
         if step.has_room() {
             tx.delete_at(&PURGES, &key)?;
             step.rows += 1;
@@ -172,8 +167,12 @@ impl Step {
                 break;
             };
             match entry.action {
-                Action::Undelete(revived) => begin_purge(tx, schema, &(table.clone(), (id.clone(), revived)), revived)?,
-                Action::Delete => events.erase(tx, schema, (table, id), key.1)?,
+                Action::Undelete(revived) => {
+                    // The entry of the undone deletion may have expired.
+                    events.erase(tx, schema, (table, id), revived..=key.1)?;
+                    begin_purge(tx, schema, &(table.clone(), (id.clone(), revived)), revived)?;
+                }
+                Action::Delete => events.erase(tx, schema, (table, id), key.0.1..=key.1)?,
                 Action::Create | Action::Update => {}
             }
             self.remove(tx, table, &key, &entry)?;
@@ -203,7 +202,7 @@ impl Step {
     }
 
     /// Like [`Step::purge_children`], for the deleted records that only their [former owners](former_owners) lead to.
-    fn purge_children_without_history(
+    fn purge_children_without_entries(
         &mut self,
         tx: &mut Tx,
         schema: &Schema,
@@ -212,9 +211,9 @@ impl Step {
     ) -> Result<()> {
         while self.has_room() {
             let Some(Child { table, row, incarnation }) = former_owners::find_child(tx, schema, purge)? else { break };
-            events.erase(tx, schema, (table, &incarnation.0), row.1)?;
+            events.erase(tx, schema, (table, &incarnation.0), incarnation.1..=row.1)?;
             begin_purge(tx, schema, &(table.into(), incarnation.clone()), incarnation.1)?;
-            tx.section(table).delete_at(&FORMER_OWNERS, &row)?;
+            tx.section(table).delete_at(&BY_FORMER_OWNER, &row)?;
             self.rows += 1;
         }
         Ok(())

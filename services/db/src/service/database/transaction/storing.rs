@@ -92,7 +92,7 @@ impl<'a> Transaction<'a> {
             self.follow(tx, table, change, &[])?;
         }
         if self.events.erases {
-            self.events.erase(tx, self.schema, (&table.name, &record.id), version)?;
+            self.events.erase(tx, self.schema, (&table.name, &record.id), record.created..=version)?;
             removal::begin_purge(tx, self.schema, &history_rows::key_of(&table.name, record), record.created)?;
         }
         Ok(version)
