@@ -49,7 +49,9 @@ pub const PROBES: &[Probe] = &[
         call(on, "Create", json!({"table": "a/t", "record": {"id": "r", "owner": "o"}}));
         call(on, "Delete", json!({"table": "a/t", "id": "r"}));
         on.advance(age);
-        call(on, "Erase", json!({"table": "a/owners", "id": "o"}));
+        // The call fails if it has to wait for a timer, because a sandbox fires timers only when its clock is advanced.
+        let _ = on.call_json("Erase", json!({"table": "a/owners", "id": "o"}));
+        on.advance(Duration::from_millis(100));
         on.sent().iter().any(|message| message.request["records"][0]["id"] == "r")
     }),
     ("db", "The link of `BeginUpload`", |on, age| {
