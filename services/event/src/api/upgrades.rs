@@ -38,7 +38,7 @@ wire::api_types! {
 
     /// A record that has been erased.
     pub struct ErasedRecord {
-        /// Its id.
+        /// Its id. An empty id stands for every record of the table.
         #[schemars(transform = ID.on())]
         pub id: String,
         /// Its first version. Earlier events with its id are those of another record.

@@ -46,9 +46,14 @@ pub fn applies(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool>
         return Ok(false);
     };
     let version = message.0.get("version").and_then(|version| version.as_i64()).unwrap_or(0);
-    let [from, to] = [version, i64::MAX].map(|version| ((table.clone(), id.to_string()), version));
-    let erasures = rows.scan(&ERASED).from(&from).before(&to).take(COMPARED_MAX)?;
-    Ok(erasures.iter().any(|(_, (until, first))| at <= *until && *first <= version))
+    for id in [id, ""] {
+        let [from, to] = [version, i64::MAX].map(|version| ((table.clone(), id.to_string()), version));
+        let erasures = rows.scan(&ERASED).from(&from).before(&to).take(COMPARED_MAX)?;
+        if erasures.iter().any(|(_, (until, first))| at <= *until && *first <= version) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Removes the records from a message if they have been erased.

@@ -4,6 +4,7 @@
 use super::schema::{Schema, Setter, TableSchema, catalog};
 use crate::api::BAD_RECORD;
 use crate::service::record::stored::Record;
+use crate::service::table::head::TableState;
 use crate::service::table::history;
 use sdk::prelude::*;
 use serde_json::{Map, Value, json};
@@ -172,6 +173,16 @@ impl Events {
         }
         Ok(())
     }
+}
+
+/// Hides the records in all events that a table has published so far.
+pub fn erase_all(tx: &mut Tx, schema: &Schema, table: &str) -> Result<()> {
+    let all = ErasedRecord::default().version(TableState::load(&tx.read_section(table))?.head.version);
+    let request = EraseEventsRequest::default().table(format!("{}{table}", tx.key())).records(vec![all]);
+    for topic in topics(tx, schema, table) {
+        tx.send(request.clone().topic(topic))?.or_parked();
+    }
+    Ok(())
 }
 
 /// Returns the topics that may have events of a table.

@@ -105,6 +105,7 @@ pub fn register(service: Service) -> Service {
         .table(&deletion_rows::DELETIONS)
         .row(&marks::CASCADES)
         .table(&marks::MARKS)
+        .table(&marks::REMOVED_EARLY)
         .table(&marks::ON_BEHALF_OF)
         .table(&cascade::STACK)
         .table(&cascade::OUTCOMES)

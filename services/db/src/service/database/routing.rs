@@ -4,10 +4,11 @@
 //! the entity's rows, or edits the schema. [`by_kind`] passes every other request to the code for standalone tables.
 
 use super::conversion::guard;
-use super::events::Events;
+use super::events::{self, Events};
+use super::history::former_owners::has_owners;
 use super::integrity::{misfits, numbers};
 use super::rules::review;
-use super::schema::catalog;
+use super::schema::{Schema, TableSchema, catalog};
 use super::transaction::imports;
 use super::{deletion, files, schema_change};
 use crate::api::inner::*;
@@ -65,14 +66,8 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     let schema = catalog::load(tx)?;
     let name = catalog::existing(tx, &schema, &req.table)?;
     schema.check_unused(&name)?;
-    if schema.tables.get(&name).is_some_and(|table| table.has_trigger_for("delete")) {
-        let detail =
-            format!("a trigger needs each record that is deleted from {name}: use DeleteWhere with exists(id)");
-        return Err(TABLE_IN_USE.because(detail));
-    }
-    if schema.tables.get(&name).is_some_and(|table| table.history.is_some()) {
-        let detail =
-            format!("the history of {name} needs each record that is deleted: use DeleteWhere with exists(id)");
+    if let Some(user) = schema.tables.get(&name).and_then(|table| user_of_deletions(tx, &schema, table)) {
+        let detail = format!("{user} needs each record that is deleted from {name}: use DeleteWhere with exists(id)");
         return Err(TABLE_IN_USE.because(detail));
     }
     guard::check_write(tx, &name, false)?;
@@ -92,6 +87,19 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     events.publish(&mut section).map(|()| Done {})
 }
 
+/// Names what must learn of each record that is deleted from a table, if anything must.
+fn user_of_deletions(rows: &impl Read, schema: &Schema, table: &TableSchema) -> Option<&'static str> {
+    if table.has_trigger_for("delete") {
+        Some("a trigger")
+    } else if table.history.is_some() {
+        Some("the history")
+    } else if has_owners(table) && !events::topics(rows, schema, &table.name).is_empty() {
+        Some("a later erasure of the table's events")
+    } else {
+        None
+    }
+}
+
 pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableResponse> {
     if Kind::of(&req.table) == Kind::Standalone {
         return directory::drop_table(tx, req);
@@ -103,6 +111,10 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     let mut source = old.source.clone();
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);
+    // The erasure of an owner could not find these events afterwards.
+    if old.tables.get(&name).is_some_and(|table| has_owners(table) || table.ids_are_users) {
+        events::erase_all(tx, &old, &name)?;
+    }
     tx.section(&name).delete_all()?;
     numbers::forget(tx, &name);
     if old.source.with_files.contains(&name) {

@@ -238,3 +238,46 @@ fn an_erasure_spares_a_record_that_has_come_back_and_moved_on() {
     erase(&s, "customers", "c");
     assert_eq!(ops(&s, None, "jobs", "0"), "update undelete delete create");
 }
+
+#[test]
+fn an_erasure_reaches_a_cycle_that_a_large_cascade_has_deleted() {
+    for history in [json!({}), json!({"history": {"keep": "1d"}})] {
+        let mut jobs = history;
+        jobs["topic"] = "news".into();
+        jobs["references"] = json!({"customer": "customers cascade", "twin": "jobs cascade"});
+        let s = with_tables(json!({"customers": {}, "jobs": jobs, "checks": {"references": {"job": "jobs cascade"}}}));
+        let first = create("jobs", "1", json!({"customer": "c", "twin": "2", "text": "Secret"}));
+        write(
+            &s,
+            [create("customers", "c", json!({})), first, create("jobs", "2", json!({"twin": "1", "text": "Secret"}))],
+        );
+        write(&s, (0..20).map(|at| create("checks", &at.to_string(), json!({"job": "2"}))));
+        s.ask::<DeleteWhereRequest>(json!({"table": "app/jobs", "query": "id == '2'"})).unwrap();
+        settle(&s);
+        erase(&s, "customers", "c");
+        assert_eq!(secret_and_public_events(&s), [0, 0]);
+    }
+}
+
+#[test]
+fn truncate_is_refused_if_an_erasure_could_not_find_the_events_of_its_records() {
+    let truncate = |s: &Sandbox| s.ask::<TruncateRequest>(json!({"table": "app/checks"}));
+    refused(truncate(&with_tables(chain(json!({"topic": "news"})))), TABLE_IN_USE, "DeleteWhere");
+    truncate(&with_tables(chain(json!({})))).unwrap();
+    truncate(&with_tables(json!({"checks": {"topic": "news"}}))).unwrap();
+}
+
+#[test]
+fn dropping_a_table_erases_its_events_if_its_records_have_owners() {
+    let owned = chain(json!({"topic": "news"}));
+    let mut unowned = owned.clone();
+    unowned["checks"] = json!({"topic": "news"});
+    for (tables, secrets) in [(owned, 0), (unowned, 1)] {
+        let s = with_tables(tables.clone());
+        write(&s, [create("checks", "k", json!({"text": "Secret"}))]);
+        s.ask::<DropTableRequest>(json!({"table": "app/checks"})).unwrap();
+        set_schema(&s, json!({"tables": tables})).unwrap();
+        write(&s, [create("checks", "k", json!({"text": "Public"}))]);
+        assert_eq!(secret_and_public_events(&s), [secrets, 1]);
+    }
+}

@@ -156,6 +156,7 @@ fn change_events_are_published_in_the_same_commit_as_the_write() {
     transact(&s, Some("ann"), &[create("tasks", "1", json!({"team": "a"}))]).unwrap();
     write(&s, [update("tasks", "1", json!({"n": 1})), delete("teams", "a")]);
     write(&s, [create("tasks", "2", json!({"text": "x".repeat(200 << 10)}))]);
+    set_schema(&s, json!({"tables": {"teams": {}, "tasks": {"topic": "t"}}})).unwrap();
     s.ask::<TruncateRequest>(json!({"table": "app/tasks"})).unwrap();
     let sent = s.sent();
     assert!(sent.iter().all(|message| message.endpoint == "event.publishbatch" && message.entity == "t"));

@@ -281,6 +281,8 @@ impl<'a> Walk<'a> {
                     self.carry_out(tx, Plan { deleted: vec![(child, record)], updated: vec![] })?;
                 } else if !is_leaf && self.cascade.mark_of(tx, &child.name, &record.id)? != Some(self.cascade.pass) {
                     return self.enter(tx, &child.name, &record.id).map(Some);
+                } else if removes {
+                    self.cascade.remove_early(tx, &visit.table, &visit.id)?;
                 }
             }
             if !self.has_room() {

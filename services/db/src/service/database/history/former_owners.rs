@@ -81,7 +81,8 @@ pub fn outlast(
     }
 }
 
-fn has_owners(table: &TableSchema) -> bool {
+/// Returns whether the records of a table are deleted, and erased, with other records.
+pub fn has_owners(table: &TableSchema) -> bool {
     table.references.values().any(|to| to.on_delete == OnDelete::Cascade)
 }
 

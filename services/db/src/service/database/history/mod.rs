@@ -10,7 +10,7 @@ use super::integrity::fields::Data;
 use super::integrity::history_rows::{
     self, Action, Author, DELETED, DETACHED, ENTRIES, Entry, Incarnation, ORDER, Parent, Relation,
 };
-use super::integrity::references;
+use super::integrity::{marks, references};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
 use crate::service::record::stored;
 use crate::service::table::part;
@@ -75,7 +75,7 @@ pub fn parents(
     let mut found = vec![];
     for (field, id) in references::changed(table, new, old) {
         let to = &table.references[field];
-        let Some(created) = references::created_of(rows, to, id)? else { continue };
+        let Some(created) = marks::created_of(rows, to, id)? else { continue };
         let is_owner = new.is_some() || to.on_delete == OnDelete::Cascade;
         let relation = if is_owner { Relation::Owner } else { Relation::Other };
         found.push(Parent { key: (to.table.clone(), (id.into(), created)), relation });
@@ -95,14 +95,13 @@ fn add_ancestors(rows: &impl Read, schema: &Schema, table: &TableSchema, found: 
     {
         next += 1;
         let owner = &schema.tables[&name];
-        let has_owners = owner.references.values().any(|to| to.on_delete == OnDelete::Cascade);
-        if relation == Relation::Other || !has_owners || keep(owner) >= keep(table) {
+        if relation == Relation::Other || !former_owners::has_owners(owner) || keep(owner) >= keep(table) {
             continue;
         }
         let Some(record) = part::record(&rows.read_section(&name), &id)? else { continue };
         for (field, id) in references::changed(owner, None, &stored::object(&record.json)?) {
             let to = &owner.references[field];
-            let created = references::created_of(rows, to, id)?.filter(|_| to.on_delete == OnDelete::Cascade);
+            let created = marks::created_of(rows, to, id)?.filter(|_| to.on_delete == OnDelete::Cascade);
             let key = created.map(|created| (to.table.clone(), (id.to_string(), created)));
             if let Some(key) = key.filter(|key| found.iter().all(|it| it.key != *key || it.relation == Relation::Other))
             {

@@ -7,10 +7,11 @@ use super::fields::Data;
 use super::references;
 use crate::api::inner::*;
 use crate::api::*;
-use crate::service::database::schema::{OnDelete, Schema, TableSchema};
+use crate::service::database::schema::{OnDelete, Reference, Schema, TableSchema};
 use crate::service::query::related::Related;
 use crate::service::query::{Comparison, Query, Test};
 pub use crate::service::record::mark::{MARKS, Pass};
+use crate::service::table::part;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::syntax::Expr;
@@ -21,6 +22,9 @@ use std::time::Duration;
 pub static CASCADES: Row<Vec<Cascade>> = Row::new("cascades").large();
 /// The user on whose behalf a running cascade or `DeleteWhere` was requested, by its id.
 pub static ON_BEHALF_OF: Table<String, String> = Table::new("deletions_on_behalf_of");
+/// The first version of each record that a cascade removes before one that refers to it, as it must within a cycle. The key
+/// is that of its mark.
+pub static REMOVED_EARLY: Table<(String, String), i64> = Table::new("cascade_removed_early");
 
 /// The pause between the steps of a deletion, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
@@ -51,6 +55,12 @@ impl Cascade {
 
     pub fn mark(&self, tx: &mut Tx, table: &str, id: &str) -> Result<()> {
         tx.section(table).put_at(&MARKS, &(self.id.clone(), id.into()), &self.pass)
+    }
+
+    /// Notes that a record will be removed before one that refers to it.
+    pub fn remove_early(&self, tx: &mut Tx, table: &str, id: &str) -> Result<()> {
+        let Some(created) = part::created(&tx.read_section(table), id)? else { return Ok(()) };
+        tx.section(table).put_at(&REMOVED_EARLY, &(self.id.clone(), id.into()), &created)
     }
 
     /// Returns the fields of a record that refer to a marked record with this action.
@@ -108,7 +118,11 @@ impl Cascade {
         // All cascades have ids of the same length, so no other one lies in this range.
         let (from, to) = ((self.id.clone(), String::new()), (format!("{}!", self.id), String::new()));
         for table in references::reach(schema, &self.table) {
-            tx.section(table).delete_range(&MARKS, &from, &to);
+            let mut section = tx.section(table);
+            section.delete_range(&MARKS, &from, &to);
+            if section.scan(&REMOVED_EARLY).from(&from).before(&to).first()?.is_some() {
+                section.delete_range(&REMOVED_EARLY, &from, &to);
+            }
         }
         let mut all = running(tx)?;
         all.retain(|other| other.id != self.id);
@@ -118,6 +132,17 @@ impl Cascade {
 
 pub fn running(rows: &impl Read) -> Result<Vec<Cascade>> {
     rows.get_or_default(&CASCADES)
+}
+
+/// Returns the first version of the target of a reference, even if a running cascade has removed it already.
+pub fn created_of(rows: &impl Read, to: &Reference, id: &str) -> Result<Option<i64>> {
+    let mut created = references::created_of(rows, to, id)?;
+    if created.is_none() && id.len() <= ID_BYTES_MAX {
+        for cascade in running(rows)? {
+            created = created.or(rows.read_section(&to.table).get_at(&REMOVED_EARLY, &(cascade.id, id.into()))?);
+        }
+    }
+    Ok(created)
 }
 
 /// Returns the cascades that can reach `table` and have begun to remove records.
