@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "For application developers, to work on a project",
-        &["init", "add", "bundle", "test", "push", "releases", "rollback", "pull", "types", "client"],
+        &["init", "add", "bundle", "test", "push", "preview", "releases", "rollback", "pull", "types", "client"],
     ),
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (

@@ -48,6 +48,9 @@ pub struct ConnectArgs {
     /// Whether the user has written the call. The request log hides those that a command makes for its own work.
     #[arg(skip)]
     pub is_direct_call: bool,
+    /// A token that is sent in place of the given one, to the same node.
+    #[arg(skip)]
+    pub other_token: Option<String>,
 }
 
 // A command that can also act inside an installation. A doc comment would replace the command's help text.
@@ -106,7 +109,7 @@ impl ConnectArgs {
 
     async fn connect_to_account(&self) -> Result<Client, Failure> {
         let context = self.resolve()?;
-        let token = token_of(&context)?;
+        let token = self.other_token.clone().map_or_else(|| token_of(&context), Ok)?;
         let ca = context.ca.as_ref().map(|path| read("--ca", path)).transpose()?;
         let agent = if self.is_direct_call { "commons" } else { "commons-tool" };
         let connect = |node: String, ca: Option<String>| {

@@ -9,6 +9,7 @@ mod bundles;
 mod endpoint_types;
 mod globals;
 mod init;
+mod preview;
 mod pull;
 mod push;
 mod releases;
@@ -33,6 +34,8 @@ pub enum Verb {
     Bundle(bundles::Bundle),
     /// Set up the account as commons.toml describes it
     Push(push::Push),
+    /// Push to a new account that expires and sends no mail
+    Preview(preview::Preview),
     /// List the account's pushes and rollbacks
     Releases,
     /// Restore the set-up and code from before the newest release
@@ -49,6 +52,7 @@ pub fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<()> {
         Verb::Add(asked) => add::run(&asked),
         Verb::Bundle(asked) => bundles::run(&asked),
         Verb::Push(asked) => push::run(target, &asked, format),
+        Verb::Preview(asked) => preview::run(target, &asked, format),
         Verb::Releases => releases::list(target, format),
         Verb::Rollback(asked) => releases::roll_back(target, &asked, format),
         Verb::Pull(asked) => pull::run(target, &asked),

@@ -10,7 +10,7 @@ use node_push::commands::account::Account;
 use node_push::commands::push::{PushFlags, WaitingEvents};
 use node_push::model::file::File;
 use node_push::model::package::ANY_INSTALLATION;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Args)]
 pub struct Push {
@@ -48,22 +48,24 @@ pub struct Push {
     urls: Vec<String>,
 }
 
-fn url(text: &str) -> Result<String, &'static str> {
+pub(super) fn url(text: &str) -> Result<String, &'static str> {
     let is_url = sdk::fetch::Url::parse(text).is_ok();
     if is_url { Ok(text.trim_end_matches('/').into()) } else { Err("expected a URL such as https://n1.example.net") }
 }
 
+pub(super) fn read(folder: &Path, environment: Option<&str>) -> Result<File> {
+    let file = File::read(folder)?.in_environment(environment)?;
+    if file.is_package() {
+        let advice = "Try it with `commons test`, or run `commons add FOLDER --as NAME` in a project and push that";
+        return Err(Failure::Usage(format!(
+            "a project with [service] is a package, which is not pushed itself. {advice}"
+        )));
+    }
+    Ok(file)
+}
+
 pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
-    let read = || {
-        let file = File::read(&asked.folder)?.in_environment(asked.env.as_deref())?;
-        if file.is_package() {
-            let advice = "Try it with `commons test`, or run `commons add FOLDER --as NAME` in a project and push that";
-            return Err(Failure::Usage(format!(
-                "a project with [service] is a package, which is not pushed itself. {advice}"
-            )));
-        }
-        Ok(file)
-    };
+    let read = || read(&asked.folder, asked.env.as_deref());
     let file = read();
     if !asked.watch {
         let file = file?;

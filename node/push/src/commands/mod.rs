@@ -6,4 +6,5 @@ mod pull_package;
 mod pull_triggers;
 pub mod push;
 pub mod rollback;
+mod seed;
 pub mod simulated;

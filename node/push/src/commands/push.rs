@@ -67,11 +67,19 @@ impl Pusher<'_> {
         let Pusher { api, file, asked, report, .. } = *self;
         let lock = if asked.dry_run { None } else { Lock::take(api, report)? };
         let other_environment = stored::other_environment(api, file)?;
-        // A forgotten or mistaken `--env` must not give production the domains and variables of staging.
-        let environment = other_environment.as_ref().filter(|name| !name.is_empty()).map(|name| {
-            format!("this account is the environment {name}, which this push changes. Pass --env {name} to keep it")
-        });
         let mut history = stored::history(api)?;
+        let has_project = history.0.iter().any(|release| release.project == *file.root.name);
+        // A forgotten or mistaken `--env` must not give production the domains and variables of staging.
+        let environment = other_environment.as_ref().and_then(|name| match name.as_str() {
+            "" if !has_project => None,
+            "" => Some(format!(
+                "this account has been pushed to without --env, and this push makes it the environment {}",
+                file.environment
+            )),
+            _ => Some(format!(
+                "this account is the environment {name}, which this push changes. Pass --env {name} to keep it"
+            )),
+        });
         // The values of another environment can be the cause of the mistakes.
         let mut plan =
             self.plan(&self.options()).inspect_err(|_| environment.iter().for_each(|why| report.warn(why)))?;

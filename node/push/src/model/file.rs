@@ -16,6 +16,7 @@ pub const NAME: &str = "commons.toml";
 /// The table that lists a project's packages, and the folder that holds them.
 pub const SERVICES: &str = "services";
 const ENVIRONMENTS: &str = "environments";
+const PREVIEW: &str = "preview";
 
 documents! {
     /// The top of the file, with the tables that are also read apart from their entries.
@@ -162,6 +163,16 @@ impl File {
         let own = self.lines.iter().filter_map(|(keys, line)| Some((keys.strip_prefix(&prefix)?.to_vec(), *line)));
         let lines = own.chain(self.lines.iter().cloned()).collect();
         Ok(File { environment: name.into(), lines, ..self })
+    }
+
+    /// Applies the environment `preview`, if there is one. The apps lose the domains that it does not set, because a domain
+    /// belongs to one account.
+    pub fn for_preview(mut self) -> Result<File> {
+        if self.root.apps.typed().is_some() {
+            self.root.apps.edit().values_mut().for_each(|app| drop(app.domains.unset()));
+        }
+        let name = Some(PREVIEW).filter(|name| self.environments.contains_key(*name));
+        self.in_environment(name)
     }
 
     /// Describes an invalid value at `path`, with a line number.

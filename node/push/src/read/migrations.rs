@@ -54,15 +54,26 @@ pub fn load(script: Script, engine: &LocalEngine) -> Result<MigrationCode> {
             _ => {}
         }
     }
-    Ok(MigrationCode::Script(Box::new(Code {
-        runtime: script.runtime.into(),
-        source: (with_handler(&source, include_str!("migrate.js.txt")) + include_str!("versions.js.txt")).into(),
+    let source = with_handler(&source, include_str!("migrate.js.txt")) + include_str!("versions.js.txt");
+    Ok(MigrationCode::Script(Box::new(private_function(script.runtime, source))))
+}
+
+/// Returns the function that runs a seed script.
+pub fn load_seed(script: Script) -> Result<Code> {
+    let Some(source) = script.source else { return invalid("a seed script may be at most 2 MiB") };
+    Ok(private_function(script.runtime, with_handler(&source, include_str!("seed.js.txt"))))
+}
+
+fn private_function(runtime: String, source: String) -> Code {
+    Code {
+        runtime: runtime.into(),
+        source: source.into(),
         entrypoint: migration::ENTRYPOINT.to_string().into(),
         // Without scopes, it gets those of the token that pushes.
         scopes: vec![].into(),
         private: true.into(),
         ..Code::default()
-    })))
+    }
 }
 
 fn conversion(converter: Converter, exports: &Exports) -> Result<MigrationCode> {
@@ -86,7 +97,7 @@ fn with_handler(source: &str, handler: &str) -> String {
     let is_letter = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
     let exports = source.rsplit_once("export {").and_then(|(_, rest)| rest.split('}').next()).unwrap_or_default();
     let mut handler = handler.to_string();
-    for name in ["migrate", "convert", "table", "fills"] {
+    for name in ["migrate", "convert", "table", "fills", "seed"] {
         let renamed = exports.split(',').find_map(|export| export.trim().strip_suffix(&format!(" as {name}")));
         handler = handler.replace(&format!("${name}"), renamed.filter(|it| it.chars().all(is_letter)).unwrap_or(name));
     }

@@ -8,8 +8,8 @@ use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest};
 use super::{
-    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest_context, installations, outcomes, pause, restores, scope,
-    separate, storage,
+    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest_context, installations, outcomes, pause, previews, restores,
+    scope, separate, storage,
 };
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
@@ -115,7 +115,11 @@ async fn to_registry(
         }
     }
     let request_id = separate(&format!("{} {}", by.account, by.token), &call.request_id);
-    let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
+    let answer = inside.call(Call { account: SYSTEM.into(), request_id, body: body.clone(), ..call }).await?;
+    if let ("CreatePreview", Answer::Reply(reply)) = (name, &answer) {
+        let opened = previews::open(inside, &body, reply, deadline).await;
+        opened.map_err(|error| error.with_outcome(Outcome::Unknown))?;
+    }
     if affects_links {
         pause::update_links(inside, &account, name == "Delete", deadline).await?;
     }

@@ -19,6 +19,7 @@ pub(crate) mod interceptor;
 pub(crate) mod meter;
 mod outcomes;
 pub(crate) mod pause;
+pub(crate) mod previews;
 pub mod private;
 #[cfg(test)]
 mod properties_tests;

@@ -1,6 +1,6 @@
 //! The endpoints of the registry that only nodes call. They are not in the catalogue, so no client can reach them.
 
-use super::api::{Account, Actor, Done, IssuedToken, Stored, audit_log};
+use super::api::{Account, Actor, Done, IssuedToken, Quota, Stored, audit_log};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::{Rfc3339 as Time, endpoints};
@@ -14,6 +14,8 @@ endpoints! { account:
     frees Command Erased(ErasedRequest) -> Account, key account;
     internal frees Command Quiet(QuietRequest) -> Done, key account;
     internal Handler Sweep(SweepRequest) -> Done;
+    Command OpenPreview(OpenPreviewRequest) -> Done, key account;
+    internal frees Command EndPreview(EndPreviewRequest) -> Done, key account;
     Command Report(ReportRequest) -> Done, key account;
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
     frees Command Announce(AnnounceRequest) -> Done, key account;
@@ -36,6 +38,7 @@ pub struct SnapshotResponse {
     pub revision: u64,
     /// The tokens, or none if the revision has not changed.
     pub tokens: Option<Vec<Hashed>>,
+    pub is_preview: bool,
 }
 
 /// A token as it is stored.
@@ -90,6 +93,26 @@ pub struct QuietRequest {
 #[serde(default)]
 pub struct SweepRequest {
     pub account: String,
+}
+
+/// Creates the account of a preview with its first token, unless that token exists.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct OpenPreviewRequest {
+    pub account: String,
+    pub description: String,
+    pub quotas: Vec<Quota>,
+    /// The SHA-256 of the token's secret.
+    pub digest: [u8; 32],
+    pub expires: Time,
+}
+
+/// Deletes the account of a preview.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct EndPreviewRequest {
+    pub account: String,
+    pub by: Option<Actor>,
 }
 
 /// Adds a node's call counts to an account's usage.

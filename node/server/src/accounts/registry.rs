@@ -4,7 +4,7 @@
 use super::api::*;
 use super::audit::{self, Action};
 use super::private::*;
-use super::rows::{ACCOUNT, BUILT_IN, TOKENS, absent, check_free, find, live};
+use super::rows::{ACCOUNT, BUILT_IN, IS_PREVIEW, TOKENS, absent, check_free, find, live};
 use super::{LOCAL, SERVICE, scope, secret, settings, sweep, usage};
 use sdk::prelude::*;
 use std::time::Duration;
@@ -17,7 +17,7 @@ static REVISION: Row<u64> = Row::new("revision");
 static TIMERS_STOPPED: Row<bool> = Row::new("timers_stopped");
 
 /// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
-const SECRET_KEPT: Duration = Duration::from_secs(600);
+pub(super) const SECRET_KEPT: Duration = Duration::from_secs(600);
 
 /// Returns the registry service for the router. Clients can reach only [`super::api::endpoints`].
 pub fn service() -> Service {
@@ -26,6 +26,7 @@ pub fn service() -> Service {
     };
     let service = Service::new(SERVICE, "Accounts, tokens, quotas and usage")
         .row(&ACCOUNT)
+        .row(&IS_PREVIEW)
         .row(&REVISION)
         .row(&TIMERS_STOPPED)
         .table(&TOKENS)
@@ -43,7 +44,7 @@ pub fn service() -> Service {
         .query(snapshot)
         .command(measured);
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
-    let service = super::erasures::declare(super::certificates::declare(service));
+    let service = super::erasures::declare(super::certificates::declare(super::previews::declare(service)));
     service_support_data::store::declare(super::restores::declare(service))
 }
 
@@ -93,7 +94,7 @@ fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
 
 /// Replaces the account with a tombstone that holds only its name. The node that received the call erases the account's
 /// data, and [`sweep`] erases it again later.
-fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
+pub(super) fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
     let action = Action::of(tx, &req, &req.by)?;
     if BUILT_IN.contains(&tx.key()) {
         return Err(BAD_NAME.because(format!("account: {} is built in and cannot be deleted", req.account)));
@@ -188,7 +189,7 @@ fn within(by: &Actor, scopes: &[String]) -> Result<()> {
         .map_err(|error| FORBIDDEN.because(error.detail))
 }
 
-fn revise(tx: &mut Tx) -> Result<()> {
+pub(super) fn revise(tx: &mut Tx) -> Result<()> {
     let revision = tx.get_or_default(&REVISION)?;
     tx.put(&REVISION, &(revision + 1))
 }
@@ -213,7 +214,7 @@ fn snapshot(view: &View, req: SnapshotRequest) -> Result<SnapshotResponse> {
     let account = find(view)?.ok_or_else(|| absent(view))?;
     let revision = view.get_or_default(&REVISION)?;
     let tokens = (revision != req.revision).then(|| tokens(view)).transpose()?;
-    Ok(SnapshotResponse { account, now: view.now(), revision, tokens })
+    Ok(SnapshotResponse { account, now: view.now(), revision, tokens, is_preview: view.get(&IS_PREVIEW)?.is_some() })
 }
 
 fn measured(tx: &mut Tx, req: MeasuredRequest) -> Result<Done> {

@@ -9,6 +9,8 @@ use sdk::public::ANYBODY;
 pub(super) static ACCOUNT: Row<Account> = Row::new("account");
 /// The account's tokens, by id.
 pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
+/// The row exists if the account is a [preview](super::previews).
+pub(super) static IS_PREVIEW: Row<()> = Row::new("is_preview");
 
 /// The accounts that exist without being created.
 pub(super) const BUILT_IN: [&str; 2] = [LOCAL, ANYBODY];

@@ -23,6 +23,8 @@ pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
 /// The verb for the workers of an installation. The verb `*` does not include it.
 pub const SERVE: &str = "serve";
+/// The scope for creating and deleting previews. A preview's token may call every service, so `account` does not include it.
+pub const PREVIEW: &str = "account:preview";
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
@@ -53,7 +55,11 @@ pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
     if verb == SERVE {
         return need_to_serve(held, service);
     }
-    if grants(held, service, verb) { Ok(()) } else { Err(lacks(wanted)) }
+    let is_granted = match wanted {
+        PREVIEW => held.iter().any(|scope| scope == PREVIEW || scope == ADMIN),
+        _ => grants(held, service, verb),
+    };
+    if is_granted { Ok(()) } else { Err(lacks(wanted)) }
 }
 
 /// Fails unless the `held` scopes include `NAME:serve`. With both `package` and `*`, a token can already install any
@@ -80,6 +86,7 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         (OPERATORS, "Outcome") => Ok(()),
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),
+        (SERVICE, "CreatePreview" | "DeletePreview") => need(held, PREVIEW),
         (SERVICE, _) if !endpoint.has(Property::SelfService) => need(held, ADMIN),
         _ if is_allowed_by_others(held, endpoint) => Ok(()),
         (PACKAGE, name) if !is_of_packages(endpoint) && allow_named(held, ANY, name, endpoint.reads).is_ok() => Ok(()),

@@ -295,6 +295,8 @@ impl Opened {
         };
         let status = Arc::new(status);
         let tenants = Tenants::new(Arc::new(router.clone()));
+        // Queued mail begins to go out with the next line.
+        crate::accounts::previews::connect(&resources, &tenants);
         pauses.connect(&tenants);
         crate::accounts::tenant::connect_egress(&resources, &tenants);
         Ok(Assembled {

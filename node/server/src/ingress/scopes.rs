@@ -3,7 +3,9 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use crate::accounts::SERVICE;
 use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, SERVE, VIEW, allow_every_request, need, parts};
+use crate::accounts::scope::{
+    ADMIN, ANY, METRICS, OPERATORS, PACKAGE, PREVIEW, SERVE, VIEW, allow_every_request, need, parts,
+};
 use wire::{Endpoint, Error};
 
 /// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
@@ -29,6 +31,9 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
 
 /// Rejects a scope that would allow nothing, because it must be a typo.
 pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
+    if scope == PREVIEW {
+        return Ok(());
+    }
     let (service, verb) = parts(scope);
     if wire::installation::is_name(service) && !catalogue.has_service(service) {
         if let Some((meant, verb @ ("read" | "write"))) = scope.split_once('-')
@@ -72,7 +77,7 @@ fn check_verb(service: &str, verb: &str, is_endpoint: bool) -> Result<(), Error>
 /// Fails unless every scope in `wanted` is permitted for deployed code and is covered by the scopes in `held`.
 pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue) -> Result<(), Error> {
     wanted.iter().try_for_each(|wanted| {
-        if [ADMIN, METRICS].contains(&wanted.as_str()) {
+        if [ADMIN, METRICS, PREVIEW].contains(&wanted.as_str()) {
             return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
         }
         // A package's code may list what it calls in its host, but only the installation's grants allow those calls.

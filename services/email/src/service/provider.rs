@@ -7,6 +7,7 @@ use sdk::fetch::{Host, OUTBOUND_OFF, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
 use service_support_common::hidden;
+use service_support_delivery::outbox;
 use service_support_smtp::{Envelope, Refusal, Server, Smtp};
 
 pub static PROVIDER: Setting = Setting::choice(
@@ -65,9 +66,12 @@ impl Chosen<'_> {
     }
 }
 
-/// Returns where the cluster's settings send mail, or `None` if they name no provider. It fails if a setting that the
-/// provider needs is missing.
-pub fn route(cx: &Cx) -> Result<Option<Route>> {
+/// Returns where the account's mail goes, or `None` if the cluster's settings name no provider. It fails if a setting that
+/// the provider needs is missing.
+pub async fn route(cx: &Cx) -> Result<Option<Route>> {
+    if outbox::is_required(cx).await? {
+        return Ok(Some(Route::Outbox));
+    }
     let settings = cx.settings();
     let route = match settings.get(&PROVIDER)?.as_deref() {
         Some("outbox") => Route::Outbox,
@@ -92,10 +96,10 @@ pub fn has_sign_in_settings(cx: &Cx) -> Result<bool> {
     Ok(is_set(cx, &SIGN_IN_PER_HOUR)? || Senders::load(cx, "")?.has_own())
 }
 
-pub fn choose<'a>(cx: &Cx, fallback: &'a Fallback) -> Result<Chosen<'a>> {
+pub async fn choose<'a>(cx: &Cx, fallback: &'a Fallback) -> Result<Chosen<'a>> {
     let settings = cx.settings();
     let from = settings.get(&FROM)?.and_then(|from| address::sendable(&from).ok());
-    Ok(match (route(cx)?, fallback) {
+    Ok(match (route(cx).await?, fallback) {
         (Some(Route::Outbox), _) | (None, Fallback::Outbox) => Chosen::Outbox { from: from.unwrap_or_default() },
         (Some(Route::Smtp), _) => {
             let server = Server::parse(&settings.require(&SMTP_URL)?).map_err(|_| SMTP_URL.missing())?;
@@ -123,7 +127,7 @@ fn default_sender(cx: &Cx, server: &Server) -> String {
 }
 
 pub async fn check(cx: Cx, fallback: &Fallback) -> Result<String> {
-    match choose(&cx, fallback)? {
+    match choose(&cx, fallback).await? {
         Chosen::Outbox { .. } => Ok("mail is stored in the development outbox and is not sent".into()),
         Chosen::SendGrid { account, .. } => sendgrid::check(&cx, account).await,
         Chosen::Smtp { server, from } => {

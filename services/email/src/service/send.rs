@@ -28,7 +28,7 @@ pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendR
     unsubscribe::check(&mail)?;
     let links = record_files::take_links(&mut mail);
     let sender =
-        provider::choose(&cx, fallback).and_then(|chosen| Senders::load(&cx, chosen.sender())?.check(&mail.from));
+        provider::choose(&cx, fallback).await.and_then(|chosen| Senders::load(&cx, chosen.sender())?.check(&mail.from));
     let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
     let record = match earlier {
         Some(record) => record,
@@ -58,7 +58,7 @@ pub async fn submit(cx: Cx, fallback: &Fallback, req: SubmitRequest) -> Result<S
     let record = match earlier {
         Some(record) => record,
         None => {
-            provider::choose(&cx, fallback)?;
+            provider::choose(&cx, fallback).await?;
             enqueue(&cx, &id, &mail, Attempts::One).await?
         }
     };

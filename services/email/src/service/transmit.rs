@@ -18,7 +18,7 @@ pub async fn transmit(cx: Cx, fallback: &Fallback, attempt: Attempt<SendRequest>
     let Attempt { id, message: mail, attempts, mut recipients } = attempt;
     let class = Class::of(&mail, attempts);
     let headers = unsubscribe::headers(&cx, &mail, class)?;
-    let chosen = provider::choose(&cx, fallback)?;
+    let chosen = provider::choose(&cx, fallback).await?;
     let sender = Senders::load(&cx, chosen.sender())?.choose(&mail.from, class);
     // `Send` refuses a mail whose only recipient is suppressed.
     let suppressed =

@@ -23,7 +23,7 @@ pub static SHARES: Table<(String, u64), u64> = Table::new("visitor_shares").expi
 /// until the next hour.
 pub async fn count_visitor(cx: &Cx, ip: &str) -> Result<Option<u32>> {
     let Ok(ip) = ip.parse::<IpAddr>() else { return Ok(None) };
-    let has_allowance = match route(cx)? {
+    let has_allowance = match route(cx).await? {
         Some(route) => route != Route::Outbox,
         None => has_sign_in_settings(cx)?,
     };

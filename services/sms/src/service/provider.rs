@@ -42,7 +42,10 @@ pub enum Provider {
 }
 
 /// Returns the provider that the settings name, or else the fallback. It fails if a setting is missing.
-pub fn choose(cx: &Cx, fallback: Option<Provider>) -> Result<Provider> {
+pub async fn choose(cx: &Cx, fallback: Option<Provider>) -> Result<Provider> {
+    if outbox::is_required(cx).await? {
+        return Ok(Provider::Outbox);
+    }
     let settings = cx.settings();
     let provider = match settings.get(&PROVIDER)?.as_deref() {
         Some("outbox") => Provider::Outbox,
@@ -64,7 +67,7 @@ pub fn choose(cx: &Cx, fallback: Option<Provider>) -> Result<Provider> {
 }
 
 pub async fn transmit(cx: Cx, fallback: Option<Provider>, message: Message) -> Result<Receipt> {
-    match choose(&cx, fallback)? {
+    match choose(&cx, fallback).await? {
         Provider::Twilio => send_by_twilio(&cx, &message).await,
         Provider::Kannel => send_by_kannel(&cx, &message).await,
         Provider::Outbox => outbox::keep::<Sms>(&cx, &message).await,
@@ -72,7 +75,7 @@ pub async fn transmit(cx: Cx, fallback: Option<Provider>, message: Message) -> R
 }
 
 pub async fn check(cx: Cx, fallback: Option<Provider>) -> Result<String> {
-    match choose(&cx, fallback)? {
+    match choose(&cx, fallback).await? {
         Provider::Twilio => {
             #[derive(Deserialize)]
             struct Account {

@@ -21,7 +21,7 @@ pub async fn send(cx: Cx, fallback: Option<Provider>, req: SendRequest) -> Resul
         None => {
             text::refuse_blocked(&cx.settings(), &req)?;
             let segments = text::segments(&message.text).len();
-            provider::choose(&cx, fallback)?;
+            provider::choose(&cx, fallback).await?;
             limits::spend(&cx, &id, &message.to, segments as u64).await?;
             let last_digits = message.to[message.to.len() - 4..].to_string();
             delivery::enqueue::<Sms>(&cx, &id, last_digits, &message, Attempts::One).await?

@@ -29,7 +29,7 @@ pub async fn send(cx: Cx, provider: &MailProvider, req: SendSignInLinkRequest) -
     let options = enabled_options(&cx).await?;
     let page = options.magic_link_urls.iter().find(|page| req.redirect_url.is_empty() || **page == req.redirect_url);
     let page = page.ok_or_else(|| BAD_REDIRECT_URL.because("redirect_url: must equal one of the magic_link_urls"))?;
-    let (to, destination) = (email::parse_new(&req.email)?, provider.destination(&cx)?);
+    let (to, destination) = (email::parse_new(&req.email)?, provider.destination(&cx).await?);
     let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx).await?;
     let (name, session) = (email::key(&to), keys::digest(&req.session_id));
     let proof = if options.before_sign_up.is_empty() { String::new() } else { req.proof };

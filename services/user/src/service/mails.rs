@@ -113,7 +113,7 @@ pub fn check_url(field: &str, url: &str) -> Result<()> {
 pub type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
 
 async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
-    let destination = provider.destination(cx)?;
+    let destination = provider.destination(cx).await?;
     let name = email::key(&mail.to);
     let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
     let issued = inner::call(cx, IssueRequest { key: key.clone(), name, ..issue }).await?;

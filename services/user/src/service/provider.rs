@@ -43,8 +43,8 @@ pub enum Destination<'a> {
 }
 
 impl MailProvider {
-    pub(super) fn destination(&self, cx: &Cx) -> Result<Destination<'_>> {
-        let route = service_email::route(cx)?;
+    pub(super) async fn destination(&self, cx: &Cx) -> Result<Destination<'_>> {
+        let route = service_email::route(cx).await?;
         let has_settings = service_email::has_sign_in_settings(cx)?;
         match (route, self) {
             (Some(Route::Outbox), _) | (None, MailProvider::Outbox) => Ok(Destination::Outbox),

@@ -1,7 +1,9 @@
 //! The public endpoints of the `account` service, with their request and response types.
 
+mod previews;
 mod recent;
 
+pub use previews::*;
 pub use recent::*;
 
 use schemars::JsonSchema;
@@ -22,6 +24,9 @@ endpoints! { account:
     sensitive Command CreatePublishableToken(CreatePublishableTokenRequest) -> CreateTokenResponse, key account;
     [SelfService] Query ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
     [SelfService, ChangesDefinitions] frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
+    [SelfService, RevealsCredentials, ChangesDefinitions, ReplyKeptFor(600)]
+    sensitive Command CreatePreview(CreatePreviewRequest) -> CreatePreviewResponse, key account;
+    [SelfService, ChangesDefinitions] frees Command DeletePreview(DeletePreviewRequest) -> Done, key account;
     [SelfService] Query Usage(UsageRequest) -> UsageResponse, key account;
     [SelfService] Local RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
     [SelfService] Local ReadTrace(ReadTraceRequest) -> ReadTraceResponse;

@@ -36,6 +36,7 @@ pub struct Snapshot {
     /// When the snapshot was requested. It includes every change that completed before then.
     pub asked: Instant,
     pub account: Account,
+    pub is_preview: bool,
     now: Time,
     revision: u64,
     tokens: Arc<Tokens>,
@@ -53,7 +54,7 @@ impl Snapshot {
         let (inside, deadline) = (&*tenants.inside, asked + LOOKUP_TIMEOUT);
         let (account, revision) = (account.to_string(), last.map_or(0, |last| last.revision));
         let read = ask(inside, &SnapshotRequest { account, revision }, deadline).await?;
-        let SnapshotResponse { account, now, revision, tokens } = read;
+        let SnapshotResponse { account, now, revision, tokens, is_preview } = read;
         let tokens = match tokens {
             Some(all) => Arc::new(Tokens {
                 digests_by_id: all.iter().map(|hashed| (hashed.token.id.clone(), hashed.digest)).collect(),
@@ -61,7 +62,7 @@ impl Snapshot {
             }),
             None => last.map(|last| last.tokens.clone()).unwrap_or_default(),
         };
-        Ok(Arc::new(Snapshot { asked, account, now, revision, tokens }))
+        Ok(Arc::new(Snapshot { asked, account, is_preview, now, revision, tokens }))
     }
 
     /// Returns the current time by the registry's clock.
