@@ -217,9 +217,7 @@ export class Auth {
    */
   async #visit(provider, { redirectUrl = location.origin + location.pathname, linkingUserId, proof }) {
     if (!crypto.subtle) throw new Error("signInWith needs a page that is served over HTTPS or from localhost");
-    const verifier = randomKey() + randomKey();
-    const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier)));
-    const challenge = btoa(String.fromCharCode(...digest)).replaceAll("+", "-").replaceAll("/", "_").replace("=", "");
+    const { verifier, challenge } = await pkcePair();
     const request = { provider, redirect_url: redirectUrl, code_challenge: challenge };
     const { url } = await this.#transport.write("/v1/user/StartOidc", request);
     sessionStorage.setItem(VERIFIER_KEY, verifier);
@@ -409,6 +407,14 @@ export class Auth {
     // In Node, the timer must not keep the process alive.
     this.#timer.unref?.();
   }
+}
+
+/** Returns the secret that a sign-in through a provider ends with, and the challenge that it begins with. */
+export async function pkcePair() {
+  const verifier = randomKey() + randomKey();
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier)));
+  const challenge = btoa(String.fromCharCode(...digest)).replaceAll("+", "-").replaceAll("/", "_").replace("=", "");
+  return { verifier, challenge };
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
+import { BorrowedAuth } from "./borrowed.js";
 import { withBase64 } from "./bytes.js";
 import { plainRequest } from "./requests.js";
 import { serveEndpoints } from "./serve.js";
@@ -34,6 +35,26 @@ export const methodName = (endpoint) => endpoint.replace(/^[A-Z]+(?![a-z])|^[A-Z
  */
 export const dbObservers = new WeakMap();
 
+/**
+ * The transport of each client, through which `tanstack.js` sends queued writes as their author.
+ * @type {WeakMap<object, Transport>}
+ */
+export const transports = new WeakMap();
+
+/**
+ * Stores the files of a write.
+ * @param {Transport} transport @param {string} service @param {Upload[]} uploads
+ * @param {import("./transport.js").TransportOptions} options
+ */
+export function uploadFiles(transport, service, uploads, options) {
+  /** @type {import("./uploads.js").UploadCall} */
+  const call = async (endpoint, body, own) => {
+    const plain = await withBase64((toBase64) => plainRequest(service, endpoint, body, toBase64));
+    return transport.write(`/v1/${service}/${endpoint}`, plain, own);
+  };
+  return sendUploads(transport, call, uploads, options);
+}
+
 export class Client {
   #transport;
   #auth;
@@ -42,11 +63,13 @@ export class Client {
 
   /**
    * @param {Record<string, Record<string, Kind>>} services
-   * @param {Options} [options]
+   * @param {Options & { createAuth?: (transport: Transport) => object }} [options] `ssr.js` passes `createAuth`.
    */
   constructor(services, options = {}) {
     this.#transport = new Transport(options);
-    this.#auth = this.auth = new Auth(this.#transport, options);
+    transports.set(this, this.#transport);
+    const other = options.accessToken ? new BorrowedAuth(options.accessToken) : options.createAuth?.(this.#transport);
+    this.#auth = this.auth = /** @type {Auth | undefined} */ (other) ?? new Auth(this.#transport, options);
     this.#streams = new Streams(this.#transport, options);
     this.#services = services;
     for (const [service, endpoints] of Object.entries(services)) {
@@ -120,12 +143,7 @@ export class Client {
   async #send(kind, service, name, request, options, uploads) {
     if (uploads.length) {
       options = { ...options, idempotencyKey: options.idempotencyKey ?? randomKey() };
-      /** @type {import("./uploads.js").UploadCall} */
-      const call = async (endpoint, body, own) => {
-        const plain = await withBase64((toBase64) => plainRequest(service, endpoint, body, toBase64));
-        return this.#transport.write(`/v1/${service}/${endpoint}`, plain, own);
-      };
-      await sendUploads(this.#transport, call, uploads, options);
+      await uploadFiles(this.#transport, service, uploads, options);
     }
     const reply = await this.#transport[kind](`/v1/${service}/${name}`, request, options);
     if (service === "db") await dbObservers.get(this.#auth)?.(name, request ?? {}, options.signal);

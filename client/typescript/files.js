@@ -51,7 +51,7 @@ export function noteUpload(uploads, endpoint, request, blob, path) {
  * Names a `Blob` after its field. The node takes the type of a text file from its extension.
  * @param {Blob & { name?: string }} blob @param {string} field
  */
-function fileName({ name, type }, field) {
+export function fileName({ name, type }, field) {
   const [, subtype] = /^\w+\/(\w+)(;|$)/.exec(type) ?? [];
   return name || (subtype ? `${field}.${subtype === "plain" ? "txt" : subtype}` : field);
 }

@@ -6,9 +6,10 @@ import { methodName } from "./client.js";
 import { bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "bytes.js", "client.js", "files.js", "ids.js", "json.js", "positions.js", "requests.js", "serve.js", "sessions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "uploads.js", "watcher.js", "worker.js", "workflow.js"];
+const SOURCES = ["actor.js", "auth.js", "borrowed.js", "bytes.js", "client.js", "files.js", "ids.js", "json.js", "positions.js", "requests.js", "serve.js", "sessions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "uploads.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
-const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "serving.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const OFFLINE = ["offline-delivery.js", "offline-merge.js", "offline-queue.js", "offline-rows.js", "offline-storage.js", "tanstack.js", "tanstack.d.ts"];
+const COPIED = [...SOURCES, ...REACT, ...OFFLINE, "ssr.js", "ssr.d.ts", "installations.d.ts", "server.d.ts", "serving.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 

@@ -26,7 +26,9 @@ export interface LivePage<T> {
   readonly error: CommonsError | null;
 }
 
-export interface LiveQueryOptions {
+export interface LiveQueryOptions<T = object> {
+  /** The reply of `db.read` to the first request, which a server has rendered. It is shown until the live page arrives. */
+  initial?: { records: readonly T[]; versions?: readonly string[]; cursor?: string; total?: number | undefined } | undefined;
   /** Keeps the records of the previous request while a changed one loads. Those of another user are never kept. */
   keepPrevious?: boolean;
 }

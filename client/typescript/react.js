@@ -3,9 +3,10 @@
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
 import { keepUndefined } from "./ids.js";
 import { EMPTY, LOADING, currentPage, listen } from "./live.js";
+import { isTemporary } from "./streams.js";
 import { encode, nodeError } from "./transport.js";
 
-/** @import { LiveClient } from "./live.js" */
+/** @import { Content, LiveClient } from "./live.js" */
 
 /** A request that holds a rounded time misses a page now and then, so only this many misses in a row are an error. */
 const MISSES_MAX = 3;
@@ -41,12 +42,13 @@ export function useSession({ auth }) {
 /**
  * @param {LiveClient} client
  * @param {object | null | undefined | false} request
- * @param {{ keepPrevious?: boolean }} [options]
+ * @param {{ keepPrevious?: boolean, initial?: Partial<Content> }} [options]
  */
-export function useLiveQuery(client, request, { keepPrevious = false } = {}) {
+export function useLiveQuery(client, request, { keepPrevious = false, initial } = {}) {
   const owner = useCurrentSession(client) ?? client;
   const { json, problem } = encodeQuery(request);
-  const { page, isUnstable } = usePage(client, owner, json);
+  const { page: live, isUnstable } = usePage(client, owner, json);
+  const page = useInitialPage(client, json, initial, live);
 
   const [previous, setPrevious] = useState({ owner, page: LOADING });
   if (keepPrevious && !page.loading && page !== previous.page) setPrevious({ owner, page });
@@ -56,6 +58,21 @@ export function useLiveQuery(client, request, { keepPrevious = false } = {}) {
     if (isUnstable) return { ...EMPTY, error: nodeError(UNSTABLE_REQUEST) };
     return kept ? { ...kept, loading: true, connected: false, error: null } : page;
   }, [isUnstable, kept, page, problem]);
+}
+
+/**
+ * Returns the page that a server has read, until the live one has arrived. It belongs to the first request and the first user.
+ * @param {LiveClient} client @param {string} json @param {Partial<Content> | undefined} initial @param {typeof LOADING} live
+ */
+function useInitialPage(client, json, initial, live) {
+  const [first, setFirst] = useState(() => {
+    const { records = [], versions = [], cursor = "", total } = initial ?? {};
+    return initial && { json, session: client.auth.session, page: { ...EMPTY, records, versions, cursor, total } };
+  });
+  const isDisconnected = live.loading || (live.error !== null && isTemporary(live.error));
+  const applies = first?.json === json && first.session === client.auth.session && isDisconnected;
+  if (first && !applies) setFirst(undefined);
+  return applies ? first.page : live;
 }
 
 /**

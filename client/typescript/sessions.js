@@ -18,7 +18,7 @@ const TOKEN_SESSION_KEY = /^commons\.session\.[\da-f]{8}$/;
 export const firstId = (stored) => stored?.session_id?.split(".")[0];
 
 /** @type {(token: string | undefined) => string | undefined} */
-const accountOf = (token) => /^cmn_([^_]+)_/.exec(token ?? "")?.[1];
+export const accountOf = (token) => /^cmn_([^_]+)_/.exec(token ?? "")?.[1];
 
 export class SessionStore {
   #storage;

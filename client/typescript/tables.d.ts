@@ -15,7 +15,7 @@ type Part<Name, Key extends string> = Name extends TableName
 
 /** A record of a table, as it is read. */
 export type Row<Name> = Part<Name, "record">;
-type NewRow<Name> = Part<Name, "create">;
+export type NewRow<Name> = Part<Name, "create">;
 /** The field that holds a table's own vectors. A read returns it only if `fields` names it. */
 export type VectorField<Name> = Name extends TableName ? (Tables[Name] extends { vector: infer Key extends string } ? Key : never) : never;
 type WithVector<Fields, Name, Value> = [VectorField<Name>] extends [never] ? Fields : Fields & { [_ in VectorField<Name>]?: Value };

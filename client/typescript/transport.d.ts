@@ -20,6 +20,8 @@ export interface Options {
     readonly length?: number;
     key?(index: number): string | null;
   } | null;
+  /** For a page whose server keeps the session: returns an access token from that server, or nothing for a visitor. */
+  accessToken?: () => Promise<string | null | undefined>;
   /** The release of a page, which `commons push` sets. A table that has been converted since refuses its writes. */
   release?: string;
   /** Called for each warning in a reply of `db`, such as one about a misspelt field in a query. Default: `console.warn`, once for each. */
@@ -66,14 +68,16 @@ export class CommonsError extends Error {
 
 /** The session as whose user a call is made. */
 export interface Credentials {
-  readonly accessToken: string;
+  readonly accessToken: string | undefined;
+  /** Gets the access token before a try, if the session does so on demand. */
+  load?(): Promise<void>;
   /** The time until the access token should be replaced. */
   readonly dueInMs: number;
   /** Tries to replace the access token. It never rejects. */
   renew(): Promise<void>;
 }
 
-export type TransportOptions = CallOptions & { session?: Credentials | undefined; isPaid?: boolean };
+export type TransportOptions = CallOptions & { session?: Credentials | undefined; isPaid?: boolean; release?: string };
 
 /** One try of a call. `signal` aborts when its time is over. */
 export interface Attempt {
@@ -88,6 +92,9 @@ export class Transport {
   constructor(options?: Options);
   /** The node that the next call tries first. */
   readonly url: string;
+  readonly token: string | undefined;
+  /** The release of the page, or an empty string. */
+  readonly release: string;
   read(path: string, request: unknown, options?: TransportOptions): Promise<any>;
   write(path: string, request: unknown, options?: TransportOptions): Promise<any>;
   /** Makes one try to open a stream over HTTP. */

@@ -75,7 +75,6 @@ export class Transport {
   #timeoutMs;
   #fetch;
   #onWarning;
-  #sender = {};
   #current = 0;
 
   constructor(options = {}) {
@@ -87,7 +86,7 @@ export class Transport {
     // This throws if the token cannot be sent in a header.
     new Headers({ Authorization: `Bearer ${token}` });
     this.#token = lacksToken(options) ? MISSING_TOKEN : token;
-    if (options.release) this.#sender["Commons-Release"] = encodeURIComponent(options.release);
+    this.release = options.release ?? "";
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
     this.#onWarning = onWarning ?? warnOnce();
@@ -95,6 +94,10 @@ export class Transport {
 
   get url() {
     return this.#urls[this.#current];
+  }
+
+  get token() {
+    return this.#token;
   }
 
   async read(path, request, options = {}) {
@@ -123,10 +126,11 @@ export class Transport {
     if (endpoint.startsWith("db/")) for (const warning of reply?.warnings ?? []) tellListener(this.#onWarning, warning, endpoint);
   }
 
-  async retry({ idempotencyKey, signal, session, isForUser, isPaid, runsFunction, timeoutMs: givenMs = this.#timeoutMs }, run) {
+  async retry({ idempotencyKey, signal, session, isForUser, isPaid, runsFunction, release = this.release, timeoutMs: givenMs = this.#timeoutMs }, run) {
     const timeoutMs = givenMs ?? DEFAULT_TIMEOUT_MS;
     const outlastsCall = runsFunction && timeoutMs !== givenMs;
-    const headers = new Headers({ "Content-Type": "application/json", ...this.#sender });
+    const headers = new Headers({ "Content-Type": "application/json" });
+    if (release) headers.set("Commons-Release", encodeURIComponent(release));
     if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
     const deadline = performance.now() + timeoutMs;
     // A node that hangs must leave time for another.
@@ -142,8 +146,10 @@ export class Transport {
       // A function outlasts a try, and the next try waits for it. Only a timeout that the program has set ends it.
       const functionMs = outlastsCall ? FUNCTION_TIMEOUT_MS : leftMs;
       headers.set("Commons-Timeout-Ms", runsFunction ? functionMs : withinMs);
-      const token = session?.accessToken ?? (isForUser && !this.#token?.includes("cmn_") ? MISSING_TOKEN : this.#token);
+      let token;
       try {
+        if (session?.load) await loadWithin(session, withinMs, signal);
+        token = session?.accessToken ?? (isForUser && !this.#token?.includes("cmn_") ? MISSING_TOKEN : this.#token);
         return await this.#once({ url: this.#urls[node], token, headers, signal, withinMs }, run);
       } catch (cause) {
         signal?.throwIfAborted();
@@ -161,7 +167,7 @@ export class Transport {
           signal?.throwIfAborted();
           if (error.reason === "access_token_expired" && token !== session.accessToken) continue;
         }
-        if (!mayPass(error)) throw error;
+        if (!mayPass(error) || error.reason === "signed_out") throw error;
         this.#current = (node + 1) % this.#urls.length;
         const waitMs = Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2));
         const neededMs = outlastsCall && error.reason === "no_worker" ? WORKER_SEARCH_MS : 0;
@@ -198,6 +204,13 @@ export class Transport {
     const error = await response.json().catch(() => null);
     return isErrorObject(error) ? responseError(error, response) : new Error(`HTTP ${response.status} from ${address}, but not from a node`);
   }
+}
+
+/** Waits for a session that gets its access token on demand. Without it, the call must not be sent. */
+async function loadWithin(session, withinMs, signal) {
+  let failure = new Error(`the access token took more than ${withinMs} ms`);
+  await wait(withinMs, signal, session.load().then(() => (failure = undefined), (error) => (failure = error)));
+  if (failure) throw nodeError({ ...asCommonsError(failure), detail: asCommonsError(failure).message, outcome: "not_run" });
 }
 
 /** One JSON object a line. Blank lines keep the connection alive; an error is the last line. */

@@ -21,13 +21,18 @@ pub fn run(args: &[String]) -> Result<()> {
         }
     }
     apt::install(&[apt::NODE, apt::PIP])?;
-    let mut node = Command::new("node");
-    node.current_dir(paths::root()).args(["client/typescript/generate.js", SERVICES]);
-    process::run(node.arg(&typescript).arg(ACCOUNT))?;
+    npm_package(&typescript)?;
     let wheel = wheel(&python)?;
     eprintln!("the clients are written; add one with `pip install WHEEL` or `npm install --install-links FOLDER`");
     println!("{}\n{}", wheel.display(), typescript.display());
     Ok(())
+}
+
+/// Writes the JavaScript client's package to `folder`.
+pub fn npm_package(folder: &Path) -> Result<()> {
+    let mut node = Command::new("node");
+    node.current_dir(paths::root()).args(["client/typescript/generate.js", SERVICES]);
+    process::run(node.arg(folder).arg(ACCOUNT))
 }
 
 /// Builds the Python client's wheel in `folder`, and returns its path.

@@ -1,43 +1,21 @@
 // The page. The rules in commons.toml, and not this code, decide what a user may see and do.
 
-/** @typedef {Record<string, any>} Row */
+import { checks, commons, jobs, members, signOut, store } from "./device.js";
+import { $, act, button, element, fill, report, span } from "./dom.js";
 
-// `commons push` adds this module to the site.
-const { commons } = await import(new URL("commons.js", import.meta.url).href);
+/** @import { Row } from "./dom.js" */
+
+/** The office's work needs a connection. @type {Row[]} */
 const [db, api] = [commons.db, commons.service("field-api")];
 const table = "field/jobs";
 
-/** @type {(selector: string) => any} */
-const $ = (selector) => document.querySelector(selector);
 const openJob = () => decodeURIComponent(location.hash.slice(1));
 /** Closes the stream that has each name. @type {Map<string, AbortController>} */
 const streams = new Map();
 /** The user's membership. @type {Row | undefined} */
 let me;
-
-/** @param {Error & { reason?: string }} error */
-function report(error) {
-  if (error.name !== "AbortError" && error.reason !== "signed_out") $("#message").textContent = error.message;
-}
-
-/** @param {() => Promise<unknown>} action */
-function act(action) {
-  $("#message").textContent = "";
-  action().catch(report);
-}
-
-/** @type {(tag: string, properties: Row, ...children: any[]) => HTMLElement} */
-function element(tag, properties, ...children) {
-  const made = Object.assign(document.createElement(tag), properties);
-  made.append(...children.filter(Boolean));
-  return made;
-}
-
-/** @type {(text: string, subject: string, action: () => Promise<unknown>) => HTMLElement} */
-const button = (text, subject, action) => element("button", { ariaLabel: `${text} ${subject}`, onclick: () => act(action) }, text);
-/** @type {(list: string, rows: Row[], parts: (row: Row) => any[]) => void} */
-const fill = (list, rows, parts) => $(list).replaceChildren(...rows.map((row) => element("li", {}, ...parts(row))));
-const span = (/** @type {string} */ text) => element("span", {}, text);
+/** The links to the files of the open job, by their ids. @type {Map<string, string>} */
+let links = new Map();
 
 /** @param {string} name @param {Row[]} rows */
 function offer(name, rows) {
@@ -46,27 +24,29 @@ function offer(name, rows) {
 }
 
 /**
- * Calls `show` with a page of records whenever it changes. The stream replaces an earlier one of the same name.
- * @param {string} name @param {Row} request @param {(records: Row[], total: number) => unknown} show
+ * Calls `show` with a page of records whenever it changes, while there is a connection. The stream replaces an earlier one of the same name.
+ * @param {string} name @param {Row} request @param {(records: Row[]) => unknown} show
  */
 function follow(name, request, show) {
   const stream = new AbortController();
   streams.get(name)?.abort();
   streams.set(name, stream);
   const run = async () => {
-    for await (const { records, total } of await db.watchPage({ limit: 100, ...request }, { signal: stream.signal })) await show(records, total);
+    for await (const { records } of await db.watchPage({ limit: 100, ...request }, { signal: stream.signal })) await show(records);
   };
-  run().catch(report);
+  /** @type {() => Promise<void>} */
+  const keepRunning = () => run().catch((error) => (error.reason === "no_answer" ? keepRunning() : report(error)));
+  void keepRunning();
 }
 
-/** @param {Row[]} jobs @param {number} total */
-async function showJobs(jobs, total) {
-  $("#total").textContent = total;
-  fill("#jobs", jobs, ({ id, number, title }) => [
+function showJobs() {
+  const own = jobs.toArray.filter(({ org }) => org === me?.org).sort((one, other) => other.number.localeCompare(one.number, "en", { numeric: true }));
+  $("#total").textContent = own.length;
+  fill("#jobs", own, ({ id, number, title }) => [
     element("a", { href: `#${encodeURIComponent(id)}` }, `${number} ${title}`),
     me?.role === "office" && button("Delete", title, () => db.delete({ table, id })),
   ]);
-  await showDeletedJobs();
+  showJob();
 }
 
 /** The history also has the deletions that have been undone, so only the latest change of each job counts. */
@@ -77,31 +57,45 @@ async function showDeletedJobs() {
   fill("#deleted", deletions, ({ id, old }) => [span(`${old.number} ${old.title}`), button("Restore", old.title, () => db.undelete({ table, id }))]);
 }
 
-/** @param {Row[]} jobs */
-async function showJob([job]) {
+/** A photo that has not been sent is shown from the device. @param {Row & { id: string }} photo */
+function thumbnail({ id, name }) {
+  const [url, blob] = [links.get(id), store.blob({ id })];
+  if (url) return element("a", { href: url }, element("img", { src: `${url}&w=200&h=200&fit=cover`, alt: name }));
+  if (!blob) return span(`${name} `);
+  const src = URL.createObjectURL(blob);
+  return element("img", { src, alt: `${name} (unsent)`, onload: () => URL.revokeObjectURL(src) });
+}
+
+function showJob() {
+  const job = me && jobs.get(openJob());
   $("#job").hidden = !job;
-  if (!job) return;
-  const { id, number, title, photos = [], report: pdf } = job;
-  $("#title").textContent = `${number} ${title}`;
-  /** @param {Row} photo */
-  const thumbnail = ({ url, name }) => element("a", { href: url }, element("img", { src: `${url}&w=200&h=200&fit=cover`, alt: name }));
+  const { id, number, title, photos = [], report: pdf } = job ?? {};
+  $("#title").textContent = job ? `${number} ${title}` : "Job";
   $("#photos").replaceChildren(...photos.map(thumbnail));
   const send = () => api.sendReport({ id }).then(() => ($("#message").textContent = "The report is on its way."));
-  $("#report").replaceChildren(...(pdf ? [element("a", { href: pdf.url }, pdf.name), " ", button("Mail", pdf.name, send)] : []));
-  if (me?.role !== "office") return;
-  const [{ changes }, { records: members }] = await Promise.all([db.history({ table, id }), db.read({ table: "field/members" })]);
+  $("#report").replaceChildren(...(links.has(pdf?.id) ? [element("a", { href: links.get(pdf.id) }, pdf.name), " ", button("Mail", pdf.name, send)] : []));
+  showChecks();
+}
+
+/** Shows the parts of the open job that need a connection. @param {Row[]} page */
+async function showLinksAndHistory([job]) {
+  links = new Map([job?.photos ?? [], job?.report ?? []].flat().map(({ id, url }) => [id, url]));
+  showJob();
+  if (!job || me?.role !== "office") return;
+  /** @type {{ changes: Row[] }} */
+  const { changes } = await db.history({ table, id: job.id });
   fill("#history", changes, ({ op, user, at, old, new: now }) => {
-    const author = members.find((/** @type {Row} */ member) => member.user === user)?.name ?? "A former member";
+    const author = members.toArray.find((member) => member.user === user)?.name ?? "A former member";
     const what = op === "update" ? `changed ${Object.keys({ ...old, ...now }).sort().join(", ")}` : `${op}d the job`;
     return [span(`${author} ${what}`), element("small", {}, new Date(at).toLocaleString())];
   });
 }
 
-/** @param {Row[]} checks */
-function showChecks(checks) {
-  fill("#checks", checks, ({ id, text, done }) => {
-    const onchange = () => act(() => db.update({ table: "field/checks", id, record: { done: !done } }));
-    return [element("label", {}, element("input", { type: "checkbox", checked: done, onchange }), ` ${text}`)];
+function showChecks() {
+  const own = checks.toArray.filter(({ job }) => job === openJob()).sort((one, other) => one.position - other.position);
+  fill("#checks", own, ({ id, text, done, _unsent }) => {
+    const onchange = () => checks.update(id, (check) => void (check.done = !done));
+    return [element("label", {}, element("input", { type: "checkbox", checked: done, onchange }), ` ${text}`), _unsent && element("small", {}, "unsent")];
   });
 }
 
@@ -127,10 +121,10 @@ function showCustomers(customers) {
   fill("#customers", customers, (one) => [span(one.name), button("Export", one.name, () => exportCustomer(one)), button("Erase", one.name, () => eraseCustomer(one))]);
 }
 
-/** @param {Row[]} members */
-function showMembers(members) {
-  offer("assignee", members.filter(({ role }) => role === "technician"));
-  fill("#members", members, ({ id, name, role }) => [
+function showMembers() {
+  const own = members.toArray.filter(({ org }) => org === me?.org).sort((one, other) => one.name.localeCompare(other.name));
+  offer("assignee", own.filter(({ role }) => role === "technician"));
+  fill("#members", own, ({ id, name, role }) => [
     span(`${name} (${role})`),
     role === "applicant" && button("Admit", name, () => db.update({ table: "field/members", id, record: { role: "technician" } })),
     role !== "office" && button("Remove", name, () => db.delete({ table: "field/members", id })),
@@ -138,37 +132,33 @@ function showMembers(members) {
 }
 
 function followJob() {
-  $("#job").hidden = true;
-  for (const name of ["job", "checks"]) streams.get(name)?.abort();
-  if (!me || !openJob()) return;
-  follow("job", { table, id: openJob(), links: ["photos", "report"] }, showJob);
-  follow("checks", { table: "field/checks", query: "job == $job", params: { job: openJob() } }, showChecks);
+  streams.get("job")?.abort();
+  $("#history").replaceChildren();
+  showJob();
+  if (me && openJob()) follow("job", { table, id: openJob(), links: ["photos", "report"] }, showLinksAndHistory);
 }
 
-/** @param {Row[]} memberships */
-function showFirm(memberships) {
-  [me] = memberships;
-  $("#join").hidden = Boolean(me);
+/** Shows the firm of whoever is signed in now. */
+function showFirm() {
+  const [{ user }, before] = [commons.auth, me];
+  me = members.toArray.find((member) => member.user === user?.id);
+  [$("#sign-in").hidden, $("#sign-out").hidden, $("#join").hidden] = [Boolean(user), !user, !user || Boolean(me)];
   $("#waiting").hidden = me?.role !== "applicant";
   $("#firm").hidden = !me || me.role === "applicant";
+  $("#code").textContent = me?.org ?? "";
   document.body.classList.toggle("in-office", me?.role === "office");
-  if (!me) return;
-  $("#code").textContent = me.org;
-  const ofFirm = { query: "org == $org", params: { org: me.org } };
-  follow("jobs", { table, ...ofFirm, orderBy: "number desc", total: true }, showJobs);
-  follow("customers", { table: "field/customers", ...ofFirm, orderBy: "name" }, showCustomers);
-  follow("members", { table: "field/members", ...ofFirm, orderBy: "name" }, showMembers);
-  followJob();
-}
-
-/** Starts again as whoever is signed in now. */
-function start() {
-  const { user } = commons.auth;
+  showMembers();
+  if (me?.id === before?.id && me?.role === before?.role) return;
   for (const stream of streams.values()) stream.abort();
-  for (const list of document.querySelectorAll("ul")) list.replaceChildren();
-  showFirm([]);
-  [$("#sign-in").hidden, $("#sign-out").hidden, $("#join").hidden] = [Boolean(user), !user, true];
-  if (user) follow("me", { table: "field/members", query: "user == $id", params: { id: user.id } }, showFirm);
+  for (const form of document.forms) form.reset();
+  showCustomers([]);
+  $("#deleted").replaceChildren();
+  showJobs();
+  followJob();
+  if (me?.role !== "office") return;
+  const ofFirm = { query: "org == $org", params: { org: me.org } };
+  follow("deleted", { table, ...ofFirm, fields: ["id"], total: true }, showDeletedJobs);
+  follow("customers", { table: "field/customers", ...ofFirm, orderBy: "name" }, showCustomers);
 }
 
 /** @param {Row} fields @param {string} choice */
@@ -181,21 +171,28 @@ function join({ name, firm }, choice) {
   });
 }
 
-async function upload() {
-  const [photos, [report], bar] = [[...$("[name=photos]").files], $("[name=report]").files, $("progress")];
+/** The photos wait on the device until there is a connection. */
+function addPhotos() {
+  const added = [...$("[name=photos]").files].map((file) => store.attach(file));
+  return jobs.update(openJob(), (job) => void (job.photos = [...(job.photos ?? []), ...added])).isPersisted.promise;
+}
+
+async function uploadReport() {
+  const [[report], bar] = [$("[name=report]").files, $("progress")];
   /** @param {{ loaded: number, total: number }} progress */
   const onProgress = ({ loaded, total }) => Object.assign(bar, { hidden: false, max: total, value: loaded });
-  await db.update({ table, id: openJob(), record: { report }, add: { photos } }, { onProgress }).finally(() => (bar.hidden = true));
+  await db.update({ table, id: openJob(), record: { report } }, { onProgress }).finally(() => (bar.hidden = true));
 }
 
 /** What each form does. @type {Record<string, (fields: Row, choice: string) => Promise<unknown>>} */
 const FORMS = {
-  "sign-in": (fields, choice) => commons.auth[choice](fields),
+  "sign-in": (fields, choice) => commons.auth[choice === "signUp" ? "signUp" : "signIn"]({ email: fields.email, password: fields.password }),
   "new-customer": (fields) => db.create({ table: "field/customers", record: { ...fields, org: me?.org } }),
   "new-job": (fields) => db.create({ table, record: { ...fields, org: me?.org } }),
-  "new-check": (fields) => db.create({ table: "field/checks", record: { ...fields, org: me?.org, job: openJob() } }),
+  "new-check": ({ text }) => checks.insert({ id: crypto.randomUUID(), text, done: false, position: Date.now(), org: me?.org, job: openJob() }).isPersisted.promise,
+  "new-photos": addPhotos,
+  "new-report": uploadReport,
   join,
-  upload,
 };
 
 document.onsubmit = (event) => {
@@ -205,10 +202,10 @@ document.onsubmit = (event) => {
   form.inert = true;
   act(() => FORMS[form.id](fields, choice).then(() => form.reset()).finally(() => (form.inert = false)));
 };
-$("#sign-out").onclick = () => act(() => commons.auth.signOut());
+$("#sign-out").onclick = () => act(signOut);
 onhashchange = followJob;
-commons.auth.onChange(start);
-start();
-
-// This tells type checkers that the file is a module.
-export {};
+commons.auth.onChange(showFirm);
+members.subscribeChanges(showFirm, { includeInitialState: true });
+jobs.subscribeChanges(showJobs, { includeInitialState: true });
+checks.subscribeChanges(showChecks, { includeInitialState: true });
+showFirm();

@@ -3,19 +3,24 @@
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
-const { readFileSync } = require("node:fs");
+const { cpSync, readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { address, token, folder, more, withPage } = require("./chromium.js");
+const { install } = require("./installed.js");
+const { startProxy } = require("./offline/proxy.js");
 
 const [binary, rpcAddress] = more;
-const site = `http://field.localhost:${new URL(address).port}/`;
 const PDF = "%PDF-1.7\nThe roof is sound.";
 const POSITION = "52.52N 13.40E";
 
-function push() {
+function push(url) {
   const env = { ...process.env, COMMONS_NODE: rpcAddress, COMMONS_TOKEN: token };
   execFileSync(binary, ["config", "set", "app.domain", "localhost"], { env });
-  execFileSync(binary, ["push", join(__dirname, "../../../examples/field"), "--url", address], { env });
+  const project = join(folder, "field");
+  cpSync(join(__dirname, "../../../examples/field"), project, { recursive: true, filter: (path) => !path.endsWith("node_modules") });
+  execFileSync(binary, ["client", "javascript", join(project, "commons-client")]);
+  install(project);
+  execFileSync(binary, ["push", project, "--url", url], { env });
 }
 
 /** Returns a picture whose comments say where it was taken. They make it large enough to be sent in parts. */
@@ -48,7 +53,7 @@ function shows(page, list, entries) {
 }
 
 /** Founds a firm, and gives its technician a job. */
-async function found(office, technician, firm) {
+async function found(site, office, technician, firm) {
   const signUp = async (page, name) => {
     await page.goto(site);
     await submit(page, { Email: `${name}@${firm}.example`, Password: "correct horse battery" }, "Sign up");
@@ -87,25 +92,40 @@ async function checkShutOut(page, refusalOfCustomer) {
   }
 }
 
-withPage(async (office) => {
-  push();
+withPage(async (office, refusals) => {
+  refusals.push(/net::ERR_|WebSocket/);
+  const proxy = await startProxy(address);
+  const site = `http://field.localhost:${proxy.port}/`;
+  push(proxy.url);
   const [technician, otherOffice, otherTechnician] = await Promise.all([0, 1, 2].map(() => office.context().browser().newPage()));
   const [pages, errors] = [[office, technician, otherOffice, otherTechnician], []];
   for (const page of pages) {
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => errors.push(error)).on("dialog", (dialog) => dialog.accept());
   }
-  await Promise.all([found(office, technician, "red"), found(otherOffice, otherTechnician, "blue")]);
+  await Promise.all([found(site, office, technician, "red"), found(site, otherOffice, otherTechnician, "blue")]);
 
-  // The second part of the photo is lost.
-  let parts = 0;
-  await technician.route(/\/record-uploads\//, (route) => (route.request().method() === "PUT" && ++parts === 2 ? route.abort() : route.continue()));
-  for (const page of [office, technician]) await page.getByRole("link", { name: /Roof of red/ }).click();
+  // The technician works without a connection. When it returns, the reply to the second part of the photo is lost.
+  await office.getByRole("link", { name: /Roof of red/ }).click();
+  await technician.waitForFunction(() => navigator.serviceWorker.controller);
+  proxy.cut();
+  await technician.reload();
+  await technician.getByRole("link", { name: /Roof of red/ }).click();
   await technician.getByLabel("Photos").setInputFiles(photo());
-  await technician.getByLabel("Report", { exact: true }).setInputFiles({ name: "report.pdf", mimeType: "application/pdf", buffer: Buffer.from(PDF) });
-  await submit(technician, {}, "Upload");
-  assert.ok(parts > 2 && (await technician.locator("progress").evaluate(({ position }) => position === 1)));
+  await submit(technician, {}, "Add photos");
   await submit(technician, { "New item": "Secure the ladder" }, "Add item");
+  await technician.getByLabel("Secure the ladder").check();
+  await technician.getByText("Unsent changes: 3").waitFor();
+  await technician.reload();
+  await Promise.all([hasThumbnail(technician), shows(technician, "checks", ["Secure the ladder"])]);
+  let parts = 0;
+  proxy.dropsReply = ({ method }) => method === "PUT" && ++parts === 2;
+  proxy.mend();
+  await office.locator("#checks :checked").waitFor();
+  assert.ok(parts >= 2);
+  await technician.getByLabel("Report", { exact: true }).setInputFiles({ name: "report.pdf", mimeType: "application/pdf", buffer: Buffer.from(PDF) });
+  await submit(technician, {}, "Upload report");
+  assert.ok(await technician.locator("progress").evaluate(({ position }) => position === 1));
   await hasThumbnail(office);
   const link = await office.locator("#photos a").getAttribute("href");
   const original = await (await fetch(link)).text();
@@ -125,7 +145,7 @@ withPage(async (office) => {
   await shows(technician, "jobs", []);
   await press(office, "Restore Roof of red");
   await Promise.all([shows(technician, "jobs", ["0001 Roof of red"]), shows(technician, "checks", ["Secure the ladder"])]);
-  await shows(office, "history", ["Olga undeleted the job", "Olga deleted the job", "Tom changed photos, report", "Olga created the job"]);
+  await shows(office, "history", ["Olga undeleted the job", "Olga deleted the job", "Tom changed report", "Tom changed photos", "Olga created the job"]);
   await hasThumbnail(office);
   await office.screenshot({ path: join(folder, "office.png"), fullPage: true });
   await office.evaluate(require("axe-core").source);

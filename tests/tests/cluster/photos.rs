@@ -29,6 +29,31 @@ async fn two_firms_keep_their_jobs_files_and_histories_apart() -> Result<()> {
     node.check_no_panic()
 }
 
+/// `COMMONS_OFFLINE_SEEDS` lists other seeds for the random edits, with spaces between them.
+#[tokio::test]
+async fn an_offline_edit_is_applied_once_or_handed_back() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let seeds = std::env::var("COMMONS_OFFLINE_SEEDS").unwrap_or_else(|_| "1".into());
+    let mut args = vec![binary::commons()?.display().to_string(), "cases".into()];
+    args.extend(seeds.split_whitespace().map(String::from));
+    drive("offline", &node, &args).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_offline_template_starts_without_a_connection() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    drive("offline-template", &node, &[binary::commons()?.display().to_string(), node.listen().to_string()]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_server_keeps_its_visitors_sessions_in_cookies() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--trusted-proxy=127.0.0.1").start().await?;
+    drive("ssr", &node, &[binary::commons()?.display().to_string()]).await?;
+    node.check_no_panic()
+}
+
 #[tokio::test]
 async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Result<()> {
     drive_with_a_victim("photos", &[], vec![]).await

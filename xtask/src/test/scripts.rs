@@ -43,12 +43,20 @@ fn javascript(files: &[&str]) -> Result<()> {
         5,
         tool("eslint").args(["--config", "xtask/lint/eslint.config.cjs", "--max-warnings", "0"]).args(files),
     )?;
+    // The client's `index.js` is generated, so the package is built for the files that import it.
+    let dir = tempfile::tempdir()?;
+    let (client, client_sources) = (dir.path().join("commons-client"), paths::root().join("client/typescript"));
+    clients::npm_package(&client)?;
+    let aliases = serde_json::json!({
+        "commons-client": [client.join("index.d.ts")],
+        "commons-client/*": [client.join("*.d.ts")],
+        "*": [modules.join("*")],
+    });
     let project = serde_json::json!({
         "extends": paths::root().join("xtask/lint/tsconfig.json"),
-        "compilerOptions": { "paths": { "*": [modules.join("*")] }, "typeRoots": [modules.join("@types")] },
+        "compilerOptions": { "paths": aliases, "rootDirs": [client_sources, client], "typeRoots": [modules.join("@types")] },
         "files": sources(files).iter().map(|file| paths::root().join(file)).collect::<Vec<_>>(),
     });
-    let dir = tempfile::tempdir()?;
     std::fs::write(dir.path().join("tsconfig.json"), project.to_string())?;
     let report = tool("tsc").args(["--pretty", "false", "--project"]).arg(dir.path()).output()?;
     let text = String::from_utf8_lossy(&report.stdout);

@@ -9,29 +9,23 @@ use node_push::model::archive::Files;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-macro_rules! react_files {
-    ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("template/react/", $path, ".txt")))),*] };
+macro_rules! files_of {
+    ($folder:literal: $($path:literal),* $(,)?) => {
+        &[$(($path, include_str!(concat!("template/", $folder, "/", $path, ".txt")))),*]
+    };
 }
 
-const REACT: &[(&str, &str)] = react_files![
-    ".gitignore",
-    "commons.toml",
-    "functions/api.ts",
-    "index.html",
-    "package.json",
-    "public/app.toml",
-    "src/App.tsx",
-    "src/Find.tsx",
-    "src/Form.tsx",
-    "src/Member.tsx",
-    "src/Posts.tsx",
-    "src/Stats.tsx",
-    "src/client.ts",
-    "src/main.tsx",
-    "src/style.css",
-    "tests/posts.test.ts",
-    "tsconfig.json",
-    "vite.config.ts",
+/// The files that both templates with React have.
+const VITE: &[(&str, &str)] = files_of![
+    "react": ".gitignore", "index.html", "public/app.toml", "src/Form.tsx", "src/main.tsx", "src/style.css", "tsconfig.json",
+];
+const REACT: &[(&str, &str)] = files_of![
+    "react": "commons.toml", "functions/api.ts", "package.json", "src/App.tsx", "src/Find.tsx", "src/Member.tsx",
+    "src/Posts.tsx", "src/Stats.tsx", "src/client.ts", "tests/posts.test.ts", "vite.config.ts",
+];
+const OFFLINE: &[(&str, &str)] = files_of![
+    "offline": "commons.toml", "package.json", "src/App.tsx", "src/Tasks.tsx", "src/Unsent.tsx", "src/client.ts",
+    "tests/tasks.test.ts", "vite.config.ts",
 ];
 const PLAIN: &[(&str, &str)] = &[
     ("commons.toml", include_str!("template/commons.toml.txt")),
@@ -56,6 +50,8 @@ pub enum Template {
     Plain,
     /// React, Vite and TypeScript, with a function; needs node
     React,
+    /// React with TanStack DB, for a page that works without a connection; needs node
+    Offline,
     /// A package: a service with typed endpoints, which other projects install
     Service,
 }
@@ -77,7 +73,7 @@ pub fn run(asked: &Init) -> Result<()> {
     if asked.folder.join(README.0).symlink_metadata().is_ok() {
         files.remove(Path::new(README.0));
     }
-    if asked.template == Template::React {
+    if matches!(asked.template, Template::React | Template::Offline) {
         return write_react(asked, &files);
     }
     pull::write(&asked.folder, &files, Err("choose another folder"))?;
@@ -111,9 +107,10 @@ pub fn files(folder: &str, template: Template) -> Files {
         text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"))
     };
     let files = match template {
-        Template::Plain => PLAIN,
-        Template::React => REACT,
-        Template::Service => SERVICE,
+        Template::Plain => PLAIN.into(),
+        Template::React => [VITE, REACT].concat(),
+        Template::Offline => [VITE, OFFLINE].concat(),
+        Template::Service => SERVICE.into(),
     };
     files.iter().chain([&README]).map(|(path, text)| (path.into(), fill(text).into())).collect()
 }
@@ -129,7 +126,7 @@ mod tests {
     fn a_folder_of_any_name_gives_a_valid_project() {
         crate::testing::link_services();
         for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
-            for template in [Template::Plain, Template::React, Template::Service] {
+            for template in [Template::Plain, Template::React, Template::Offline, Template::Service] {
                 let content = &files(folder, template)[Path::new("commons.toml")];
                 let file = File::parse(Path::new(""), str::from_utf8(content).unwrap()).unwrap();
                 let project = Project::outline(&TOOLS, &file);

@@ -5,7 +5,7 @@
 //! a failed stage and for a later rollback. A [`rehearsal`] applies [`entries`] in the same way, but in memory.
 
 mod apps;
-mod deploy;
+pub mod deploy;
 pub mod entries;
 mod installation;
 pub mod lock;

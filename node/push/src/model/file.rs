@@ -168,9 +168,11 @@ impl File {
     /// Applies the environment `preview`, if there is one. The apps lose the domains that it does not set, because a domain
     /// belongs to one account.
     pub fn for_preview(mut self) -> Result<File> {
-        if self.root.apps.typed().is_some() {
-            self.root.apps.edit().values_mut().for_each(|app| drop(app.domains.unset()));
+        let mut root = self.root.to_object();
+        for app in root.get_mut("apps").and_then(Value::as_object_mut).into_iter().flat_map(Object::values_mut) {
+            app.as_object_mut().and_then(|app| app.shift_remove("domains"));
         }
+        self.root = Root::parse(root.into());
         let name = Some(PREVIEW).filter(|name| self.environments.contains_key(*name));
         self.in_environment(name)
     }

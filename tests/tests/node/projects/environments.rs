@@ -23,7 +23,11 @@ async fn an_account_takes_only_the_values_of_its_environment() -> Result<()> {
     assert_has(&project.refused("push --env prodution")?, &["has no [environments.prodution]", "production"]);
     assert_has(&project.refused("push --env broken")?, &["commons.toml:8:", "schedule"]);
     project.done("push --env staging --dry-run")?;
-    project.done("push --env production")?;
+    project.done("push")?;
+    for mistaken in ["push --env production", "push --env production --dry-run"] {
+        assert_has(&project.refused(mistaken)?, &["pushed to without --env", "--force"]);
+    }
+    project.done("push --env production --force")?;
     for mistaken in ["push", "push --env staging", "push --dry-run"] {
         assert_has(&project.refused(mistaken)?, &["Pass --env production"]);
     }

@@ -10,6 +10,7 @@ mod environments;
 mod guards;
 mod migrations;
 mod noise;
+mod previews;
 mod record_features;
 mod releases;
 mod rollbacks;

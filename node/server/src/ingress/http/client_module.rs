@@ -18,7 +18,7 @@ use wire::Kind;
 
 /// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
 /// may declare the same name.
-const SOURCES: [&str; 19] = [
+const SOURCES: [&str; 20] = [
     include_str!("../../../../../client/typescript/json.js"),
     include_str!("../../../../../client/typescript/bytes.js"),
     include_str!("../../../../../client/typescript/transport.js"),
@@ -28,6 +28,7 @@ const SOURCES: [&str; 19] = [
     include_str!("../../../../../client/typescript/requests.js"),
     include_str!("../../../../../client/typescript/sessions.js"),
     include_str!("../../../../../client/typescript/auth.js"),
+    include_str!("../../../../../client/typescript/borrowed.js"),
     include_str!("../../../../../client/typescript/socket.js"),
     include_str!("../../../../../client/typescript/positions.js"),
     include_str!("../../../../../client/typescript/streams.js"),
