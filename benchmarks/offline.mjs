@@ -8,9 +8,10 @@
 import { createRequire } from "node:module";
 import { gzipSync } from "node:zlib";
 
-const require = createRequire(import.meta.url);
-const { address, token, folder, more: [binary], withPage } = require("../tests/clients/browser/chromium.js");
-const { prepare } = require("../tests/clients/browser/offline/device.js");
+// These are test files, which have no types.
+const loadHelper = createRequire(import.meta.url);
+const { address, token, folder, more: [binary], withPage } = loadHelper("../tests/clients/browser/chromium.js");
+const { prepare } = loadHelper("../tests/clients/browser/offline/device.js");
 
 const [STARTS, EDITS, BATCH] = [9, 41, 100];
 const median = (/** @type {number[]} */ times) => Number(times.sort((one, other) => one - other)[times.length >> 1].toFixed(1));

@@ -23,7 +23,8 @@ class BorrowedSession {
 
   /** @param {FetchToken} fetchToken @param {() => void} onOtherUser */
   constructor(fetchToken, onOtherUser) {
-    [this.#fetchToken, this.#onOtherUser] = [fetchToken, onOtherUser];
+    this.#fetchToken = fetchToken;
+    this.#onOtherUser = onOtherUser;
   }
 
   /** Makes sure that the token is known. A visitor may have signed in since their last call. */

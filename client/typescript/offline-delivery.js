@@ -112,7 +112,7 @@ function plan({ ofRecord }, queued, current) {
     return isUntouched || deepEquals(current.record, write.base) ? attempt("Delete", { if_version: current.version }) : conflict("the record has been changed meanwhile");
   }
   const { values, conflicts } = merge(write, current.record);
-  if (conflicts.length && !isUntouched) return conflict(`${conflicts.join(", ")}: has been changed meanwhile`);
+  if (conflicts.length && !isUntouched) return conflict(`somebody has changed ${conflicts.join(", ")} meanwhile`);
   if (!Object.keys(values).length) return sent(undefined, current.version);
   const unset = Object.keys(values).filter((name) => values[name] === undefined);
   return attempt("Update", { record: withValues({}, values), unset, if_version: current.version });

@@ -35,7 +35,9 @@ export class Queue {
    * @param {{ transport: Transport, session: Session, signal: AbortSignal }} sender The queue stops when `signal` aborts.
    */
   constructor(storage, owner, sender) {
-    [this.#storage, this.#sender, this.#name] = [storage, sender, `commons.offline.${owner}`];
+    this.#storage = storage;
+    this.#sender = sender;
+    this.#name = `commons.offline.${owner}`;
     this.owner = owner;
     this.signal = sender.signal;
     this.#channel = new BroadcastChannel(this.#name);

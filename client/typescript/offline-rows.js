@@ -52,7 +52,10 @@ export class Rows {
 
   /** @param {Source} source @param {Queue} queue @param {Sync} sync @param {AbortSignal} signal Ends the work. */
   constructor(source, queue, sync, signal) {
-    [this.#source, this.#queue, this.#sync, this.#signal] = [source, queue, sync, signal];
+    this.#source = source;
+    this.#queue = queue;
+    this.#sync = sync;
+    this.#signal = signal;
     this.#key = `${source.release} ${source.collection}`;
     /** Resolves once the collection shows what the device has. */
     this.loaded = this.#load();

@@ -39,7 +39,8 @@ export function forRequest({ secure = true, ...settings }, { headers, address })
     return send(url, { ...init, headers: all });
   };
   const createAuth = (/** @type {Transport} */ transport) => new CookieAuth(transport, cookies);
-  const client = new Commons({ ...settings, fetch: forward, createAuth });
+  const options = { ...settings, fetch: forward, createAuth };
+  const client = new Commons(options);
   return Object.assign(client, { cookies: cookies.changed, respond: (/** @type {Response} */ response) => cookies.addTo(response) });
 }
 
@@ -66,7 +67,8 @@ class Cookies {
   /** @param {RequestOptions["headers"]} headers @param {boolean} secure @param {string} prefix */
   constructor(headers, secure, prefix) {
     // No other subdomain can set a cookie whose name begins with `__Host-`.
-    [this.#secure, this.#prefix] = [secure, `${secure ? "__Host-" : ""}${prefix}-`];
+    this.#secure = secure;
+    this.#prefix = `${secure ? "__Host-" : ""}${prefix}-`;
     this.#received = (headers.get("Cookie") ?? "").split(";").map((cookie) => cookie.trim());
   }
 
@@ -112,7 +114,9 @@ class CookieAuth {
 
   /** @param {Transport} transport @param {Cookies} cookies */
   constructor(transport, cookies) {
-    [this.#transport, this.#cookies, this.#issuer] = [transport, cookies, String(transport.token).slice(-8)];
+    this.#transport = transport;
+    this.#cookies = cookies;
+    this.#issuer = String(transport.token).slice(-8);
     const [, session_id, access_token, renew_at, issuer] = /^([\w.-]+)~(cmn_[^_~]+_user_[\w.-]+)~(\d+)~(\w+)$/.exec(cookies.get("session") ?? "") ?? [];
     if (session_id) this.#stored = { session_id, access_token, renew_at, issuer };
   }

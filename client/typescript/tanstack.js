@@ -73,7 +73,10 @@ class OfflineStore {
     const transport = transports.get(client);
     if (!transport || !(client.auth instanceof Auth)) throw new TypeError("offline needs a client of this package that keeps its own session");
     if (!globalThis.navigator?.locks) throw new Error("offline needs a page that is served over HTTPS or from localhost");
-    [this.#client, this.#transport, this.#options, this.#storage] = [client, transport, options, new OfflineStorage()];
+    this.#client = client;
+    this.#transport = transport;
+    this.#options = options;
+    this.#storage = new OfflineStorage();
     this.#closed.signal.addEventListener("abort", client.auth.onChange(() => this.#follow()));
     this.#follow();
   }

@@ -69,7 +69,7 @@ function thumbnail({ id, name }) {
 function showJob() {
   const job = me && jobs.get(openJob());
   $("#job").hidden = !job;
-  const { id, number, title, photos = [], report: pdf } = job ?? {};
+  const { id, number, title, photos = [], report: pdf } = /** @type {Row} */ (job ?? {});
   $("#title").textContent = job ? `${number} ${title}` : "Job";
   $("#photos").replaceChildren(...photos.map(thumbnail));
   const send = () => api.sendReport({ id }).then(() => ($("#message").textContent = "The report is on its way."));
@@ -94,7 +94,7 @@ async function showLinksAndHistory([job]) {
 function showChecks() {
   const own = checks.toArray.filter(({ job }) => job === openJob()).sort((one, other) => one.position - other.position);
   fill("#checks", own, ({ id, text, done, _unsent }) => {
-    const onchange = () => checks.update(id, (check) => void (check.done = !done));
+    const onchange = () => checks.update(String(id), (check) => void (check.done = !done));
     return [element("label", {}, element("input", { type: "checkbox", checked: done, onchange }), ` ${text}`), _unsent && element("small", {}, "unsent")];
   });
 }

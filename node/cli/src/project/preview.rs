@@ -2,7 +2,6 @@
 
 use super::adapters::{TOOLS, Terminal, connect};
 use super::{Result, build, push};
-use crate::operate::ask;
 use clap::Args;
 use node_command::connect::ConnectArgs;
 use node_command::failure::Failure;
@@ -46,7 +45,7 @@ pub fn run(target: &ConnectArgs, asked: &Preview, format: Format) -> Result<()> 
     let (name, runtime) = (asked.name.clone(), node_push::runtime()?);
     if asked.delete {
         let request = DeletePreviewRequest { name, ..Default::default() };
-        return runtime.block_on(async { ask(&target.connect().await?, &request).await.map(drop) });
+        return runtime.block_on(async { Ok(target.connect().await?.call(request).await.map(drop)?) });
     }
     // The earlier preview stays if the project cannot be read or built.
     let file = push::read(&asked.folder, None)?.for_preview()?;
@@ -57,7 +56,7 @@ pub fn run(target: &ConnectArgs, asked: &Preview, format: Format) -> Result<()> 
     let owner = runtime.block_on(target.connect())?;
     build::run(&file, build::Apps::All)?;
     let request = CreatePreviewRequest { name, ttl: asked.days * 86_400, ..Default::default() };
-    let CreatePreviewResponse { account, secret: token, expires } = runtime.block_on(ask(&owner, &request))?;
+    let CreatePreviewResponse { account, secret: token, expires } = runtime.block_on(owner.call(request))?;
 
     let preview = connect(&ConnectArgs { other_token: Some(token.clone()), ..target.clone() })?;
     let report = Addresses::default();

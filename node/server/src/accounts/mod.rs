@@ -44,7 +44,6 @@ pub(crate) mod workers;
 
 pub use access::Access;
 pub use caller::Caller;
-pub use registry::service;
 pub use scope::allow_every_request as scopes_allow;
 pub use trust::TRUSTED;
 
@@ -61,6 +60,11 @@ pub const SERVICE: &str = "account";
 pub const LOCAL: &str = "local";
 /// The reserved account that owns the registry's rows.
 const SYSTEM: &str = "_";
+
+/// Returns the registry service for the router. Clients can reach only [`api::endpoints`].
+pub fn service() -> sdk::Service {
+    previews::declare(registry::service())
+}
 
 /// Calls the registry on behalf of the node itself.
 pub(crate) async fn ask<R: Request>(

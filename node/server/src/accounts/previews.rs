@@ -11,10 +11,9 @@ use super::tenant::Tenants;
 use super::{SERVICE, ask, registry, scope, secret};
 use actors::call::Dispatch;
 use sdk::prelude::*;
-use service_support_delivery::outbox::Previews;
+use service_support_common::preview::Previews;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use wire::installation;
 
 /// The account of each preview that this account owns, by the preview's name.
 static PREVIEWS: Table<String, String> = Table::new("previews").expiring();
@@ -112,14 +111,14 @@ fn end(tx: &mut Tx, EndPreviewRequest { account, by }: EndPreviewRequest) -> Res
     Ok(Done {})
 }
 
-/// Lets the services that send messages ask whether an account is a preview. A deleted account counts as one, because
+/// Lets services ask whether an account is a preview. A deleted account counts as one, because
 /// it may have been one, and its queued messages must not go out before they are erased.
 pub(crate) fn connect(resources: &sdk::Resources, tenants: &Arc<Tenants>) {
     let tenants = Arc::downgrade(tenants);
     resources.insert(Arc::new(Previews(Box::new(move |account| {
         let tenants = tenants.upgrade();
         Box::pin(async move {
-            let tenant = tenants.ok_or_else(super::refusals::unverified)?.find(installation::host(&account)).await?;
+            let tenant = tenants.ok_or_else(super::refusals::unverified)?.find(&account).await?;
             Ok(tenant.map(|tenant| tenant.latest()).is_some_and(|latest| latest.is_preview || latest.account.deleted))
         })
     }))));

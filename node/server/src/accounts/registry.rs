@@ -19,8 +19,8 @@ static TIMERS_STOPPED: Row<bool> = Row::new("timers_stopped");
 /// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
 pub(super) const SECRET_KEPT: Duration = Duration::from_secs(600);
 
-/// Returns the registry service for the router. Clients can reach only [`super::api::endpoints`].
-pub fn service() -> Service {
+/// Returns the registry without its [previews](super::previews), which build on it.
+pub(super) fn service() -> Service {
     let listed = |name: &str, account: Account, _: &ListRequest| {
         (!account.erased).then(|| Account { account: name.into(), ..account })
     };
@@ -44,7 +44,7 @@ pub fn service() -> Service {
         .query(snapshot)
         .command(measured);
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
-    let service = super::erasures::declare(super::certificates::declare(super::previews::declare(service)));
+    let service = super::erasures::declare(super::certificates::declare(service));
     service_support_data::store::declare(super::restores::declare(service))
 }
 

@@ -228,6 +228,9 @@ api_types! {
         /// The new rate limits. An empty list removes them.
         #[schemars(transform = LIMITS.on())]
         pub limit: Option<Vec<String>>,
+        /// If this is not 0, the update happens only if this version is in use.
+        #[schemars(transform = VERSION.on())]
+        pub if_version: i32,
     }
 
     /// The deployment has started.

@@ -8,7 +8,7 @@ use guest::directory::{check_name, normal};
 use guest::gateway::Context;
 use guest::settings::{Settings, scopes_for};
 use sdk::prelude::*;
-use service_support_common::inner;
+use service_support_common::{inner, versions};
 use service_support_source::repo::{self, DEFAULT_BRANCH, Repo};
 
 const DEFAULT_PORT: i32 = 8080;
@@ -53,6 +53,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     if is_retry(&old.request_id, &req.context) {
         return Ok(UpdateResponse {});
     }
+    versions::check(Some(old.app.version.into()), false, req.if_version.into())?;
     let Loaded { app, mut settings, origin, revision, .. } = old;
     settings.limit = req.limit.unwrap_or(settings.limit);
     settings.set_release(&req.release)?;

@@ -22,7 +22,8 @@ pub fn addressed(cx: &Cx, app: App) -> Result<App> {
 /// Returns the public id for a new app.
 pub async fn claim_for(cx: &Cx, name: &str) -> Result<String> {
     let request = ClaimRequest::default().name(name.into()).account(cx.account().to_string());
-    directory::claim_free(cx, name, |id| request.clone().id(id)).await
+    directory::claim_free(cx, &service_support_common::preview::public_id(cx, name).await?, |id| request.clone().id(id))
+        .await
 }
 
 pub fn claim(tx: &mut Tx, req: ClaimRequest) -> Result<Claimed> {

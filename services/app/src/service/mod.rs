@@ -26,6 +26,7 @@ use rows::{APP, FILES, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, Service, Time};
+use service_support_common::versions::OTHER_VERSION;
 use service_support_source::repo;
 
 /// Returns the `app` service.
@@ -97,7 +98,16 @@ pub fn service() -> Service {
                 BAD_ENV,
                 BAD_RELEASE,
             ])
-            .refuses::<UpdateRequest>(&[MISSING_NAME, NOT_FOUND, BAD_SOURCE, BAD_REPO, BAD_ENV, BAD_RELEASE, BUSY])
+            .refuses::<UpdateRequest>(&[
+                MISSING_NAME,
+                NOT_FOUND,
+                BAD_SOURCE,
+                BAD_REPO,
+                BAD_ENV,
+                BAD_RELEASE,
+                BUSY,
+                OTHER_VERSION,
+            ])
             .refuses::<GetRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<StatusRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<DeleteRequest>(&[MISSING_NAME])

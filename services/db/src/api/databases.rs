@@ -48,6 +48,10 @@ api_types! {
         /// `history` declare file fields, numbers without gaps and a history of changes.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
+        /// The `lookups` and `tables` that `DescribeDatabase` has shown. If this is given, the schema is set only if it
+        /// still has those.
+        #[schemars(transform = SCHEMA.on())]
+        pub if_schema: JsonObject,
     }
 
     /// The schema applies to every write from now on.

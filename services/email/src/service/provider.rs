@@ -7,7 +7,7 @@ use sdk::fetch::{Host, OUTBOUND_OFF, Url};
 use sdk::prelude::*;
 use sdk::settings::Setting;
 use service_support_common::hidden;
-use service_support_delivery::outbox;
+use service_support_common::preview::is_preview;
 use service_support_smtp::{Envelope, Refusal, Server, Smtp};
 
 pub static PROVIDER: Setting = Setting::choice(
@@ -69,7 +69,7 @@ impl Chosen<'_> {
 /// Returns where the account's mail goes, or `None` if the cluster's settings name no provider. It fails if a setting that
 /// the provider needs is missing.
 pub async fn route(cx: &Cx) -> Result<Option<Route>> {
-    if outbox::is_required(cx).await? {
+    if is_preview(cx).await? {
         return Ok(Some(Route::Outbox));
     }
     let settings = cx.settings();

@@ -175,6 +175,9 @@ api_types! {
         /// How many events of its topic it handles at a time. 0 means the default.
         #[schemars(transform = CONCURRENCY.on())]
         pub concurrency: Option<i32>,
+        /// If this is not 0, the update happens only if this version is in use.
+        #[schemars(transform = VERSION.on())]
+        pub if_version: i32,
     }
 
     /// The new version is stored.

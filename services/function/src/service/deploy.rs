@@ -16,7 +16,7 @@ use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_event::trigger::TriggerSettings;
-use service_support_common::inner;
+use service_support_common::{inner, versions};
 
 /// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";
@@ -80,6 +80,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     if is_retry(&old.request_id, &req.context) {
         return Ok(UpdateResponse {});
     }
+    versions::check(Some(old.function.version.into()), false, req.if_version.into())?;
     let (function, mut settings) = (old.function.clone(), old.settings.clone());
     settings.runtime = or(normal(&req.runtime), &settings.runtime);
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);

@@ -36,7 +36,8 @@ pub fn send_binding(tx: &mut Tx, binding: BindRequest) -> Result<()> {
 /// Claims `id` for a function, or another id if that is taken.
 pub async fn claim_for(cx: &Cx, name: &str, id: &str) -> Result<String> {
     let request = ClaimRequest::default().name(name.into()).account(cx.account().to_string());
-    directory::claim_free(cx, id, |id| request.clone().id(id)).await
+    directory::claim_free(cx, &service_support_common::preview::public_id(cx, id).await?, |id| request.clone().id(id))
+        .await
 }
 
 pub fn claim(tx: &mut Tx, req: ClaimRequest) -> Result<Claimed> {

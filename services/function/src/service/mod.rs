@@ -22,8 +22,11 @@ use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
 use sdk::screen::BAD_RELEASE;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
+use service_support_common::versions::OTHER_VERSION;
 
+/// The errors of `Update`. `Deploy` has all but the first.
 const CHANGE_ERRORS: &[Reason] = &[
+    OTHER_VERSION,
     MISSING_NAME,
     BAD_NAME,
     NOT_FOUND,
@@ -114,7 +117,7 @@ pub fn service() -> Service {
         .job(deploy::build)
         .job(triggers::fire)
         .user_handler(Audience::SignedIn, end_users::call)
-        .refuses::<DeployRequest>(CHANGE_ERRORS)
+        .refuses::<DeployRequest>(&CHANGE_ERRORS[1..])
         .refuses::<UpdateRequest>(CHANGE_ERRORS)
         .refuses::<CallRequest>(CALL_ERRORS)
         .refuses::<DescribeRequest>(&[MISSING_NAME, NOT_FOUND])

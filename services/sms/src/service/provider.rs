@@ -43,7 +43,7 @@ pub enum Provider {
 
 /// Returns the provider that the settings name, or else the fallback. It fails if a setting is missing.
 pub async fn choose(cx: &Cx, fallback: Option<Provider>) -> Result<Provider> {
-    if outbox::is_required(cx).await? {
+    if service_support_common::preview::is_preview(cx).await? {
         return Ok(Provider::Outbox);
     }
     let settings = cx.settings();

@@ -13,6 +13,7 @@ pub mod lifetime;
 #[cfg(feature = "implementation")]
 pub mod media;
 pub mod numbered;
+pub mod preview;
 #[cfg(feature = "implementation")]
 pub mod prose;
 pub mod records;

@@ -2,10 +2,8 @@
 
 use crate::requests::{Keep, Kept, Of};
 use crate::{Channel, Receipt, State};
-use futures::future::BoxFuture;
 use sdk::prelude::*;
 use service_support_common::inner;
-use std::sync::Arc;
 use std::time::Duration;
 use wire::endpoint::{decode, encode};
 
@@ -16,17 +14,6 @@ const SEAL_LABEL: &str = "outbox";
 
 /// The messages are encrypted, because they may contain one-time codes that are still valid.
 static OUTBOX: Table<u64, Bytes> = Table::new("outbox").large().expiring();
-
-/// The resource with which a node tells whether an account is a preview.
-pub struct Previews(pub Box<dyn Fn(Arc<str>) -> BoxFuture<'static, Result<bool>> + Send + Sync>);
-
-/// Returns whether the messages of the calling account stay in the outbox, whichever provider the cluster has.
-pub async fn is_required(cx: &Cx) -> Result<bool> {
-    match cx.node_context().resource::<Previews>() {
-        Some(previews) => previews.0(cx.account()).await,
-        None => Ok(false),
-    }
-}
 
 /// Puts a message into the outbox.
 pub async fn keep<C: Channel>(cx: &Cx, message: &C::Message) -> Result<Receipt> {

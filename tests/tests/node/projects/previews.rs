@@ -52,7 +52,8 @@ async fn a_pipeline_makes_previews_that_send_nothing_and_cannot_reach_production
         Ok((printed, Project { http, ..pipeline.clone() }))
     };
     let (printed, first) = create()?;
-    ensure!(printed["urls"].as_array().is_some_and(|urls| urls.len() == 1), "{printed}");
+    // The address with the app's plain name is left for production.
+    ensure!(printed["urls"][0].as_str().is_some_and(|url| url.contains("/shop-")), "{printed}");
     assert_eq!(first.call("function.Call", json!({ "name": "mode" })).await?["response"]["mode"], "test");
     for (endpoint, list) in [("email.Outbox", "mails"), ("sms.Outbox", "messages"), ("user.Outbox", "mails")] {
         assert_eq!(first.call(endpoint, json!({})).await?[list].as_array().map(Vec::len), Some(1), "{endpoint}");

@@ -187,7 +187,7 @@ pub fn register(service: Service) -> Service {
         .command(|tx, req| routing::command(tx, req, embedding::store_vectors))
         .surveyed(vector::STATE.name(), vector_upkeep::missing)
         .user_handler(Audience::Anybody, submit::user_transact)
-        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
+        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, OTHER_VERSION, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>([TRANSACT_ERRORS, &[CONDITION_FAILED, BAD_PATH]].concat().leak())
         .refuses::<ImportRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)

@@ -43,9 +43,17 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
         }
     }
     let old = stored(tx)?;
+    if !req.if_schema.0.is_empty() && !old.as_ref().is_some_and(|old| is_shown_as(&old.source, &req.if_schema)) {
+        return Err(OTHER_VERSION.because("if_schema: the schema has changed since it was read"));
+    }
     let earlier = old.iter().flat_map(|old| old.names());
     let left_out = earlier.filter(|name| !tables.contains_key(*name)).map(String::from).collect();
     replace(tx, old.as_deref(), Source { lookups: req.lookups.0, tables, left_out, ..Default::default() })
+}
+
+fn is_shown_as(source: &Source, shown: &JsonObject) -> bool {
+    let part = |name: &str| shown.0.get(name).and_then(|part| part.as_object());
+    part("lookups") == Some(&source.lookups) && part("tables") == Some(&source.tables)
 }
 
 pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaResponse> {
