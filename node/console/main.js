@@ -19,6 +19,7 @@ import { chosenAccount, switchDialog } from "./lib/account.js";
 import { call, get, session } from "./lib/api.js";
 import { fill, h, href } from "./lib/dom.js";
 import { capital } from "./lib/format.js";
+import { dropSecondClick } from "./lib/forms.js";
 import { icon } from "./lib/icons.js";
 import { button, heading, notice } from "./lib/widgets.js";
 import { accounts, audit } from "./pages/accounts.js";
@@ -162,4 +163,5 @@ addEventListener("sessionchange", (event) => {
   show(event.detail);
 });
 addEventListener("keydown", shortcut);
+addEventListener("click", dropSecondClick, { capture: true });
 show();

@@ -62,7 +62,8 @@ function addCard(photo) {
   $(".author", card).textContent = String(photo.author);
   $(".badge", card).hidden = photo.public;
   $("button", card).hidden = photo.owner !== commons.auth.user?.id;
-  $("button", card).onclick = () => deletePhoto(photo, $("a", card).href).catch(report);
+  // The gallery closes up under the pointer, so the second click of a double click would delete the next photo.
+  $("button", card).onclick = (/** @type {MouseEvent} */ click) => click.detail < 2 && deletePhoto(photo, $("a", card).href).catch(report);
   card.dataset.created = photo.created;
   const older = [...$("#gallery").children].find((other) => other.dataset.created < photo.created);
   $("#gallery").insertBefore(card, older ?? null);

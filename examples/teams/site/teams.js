@@ -56,7 +56,7 @@ function element(tag, properties, ...children) {
 
 /** @type {(text: string, subject: string, action: () => Promise<unknown>) => HTMLElement} */
 const button = (text, subject, action) =>
-  element("button", { className: "quiet", ariaLabel: `${text} ${subject}`, onclick: () => action().catch(report) }, text);
+  element("button", { className: "quiet", ariaLabel: `${text} ${subject}`, onclick: (/** @type {MouseEvent} */ click) => click.detail < 2 && action().catch(report) }, text);
 
 /** @type {(list: string, records: Row[], order: string, content: (record: Row) => unknown[]) => void} */
 function show(list, records, order, content) {

@@ -3,7 +3,8 @@
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { clock, micros, moment, nodeName } from "../lib/format.js";
-import { badge, field, form, heading, input, select } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { badge, field, heading, input, select } from "../lib/widgets.js";
 import { addressBook } from "./addresses.js";
 import { callCharts } from "./call-charts.js";
 import { callTree, rule, status, targetName } from "./call-tree.js";

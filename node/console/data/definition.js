@@ -1,7 +1,8 @@
 // What a database's schema says about a table and its fields, and how a change to it is saved.
 
 import { call } from "../lib/api.js";
-import { callExact, isSame, own } from "./exact.js";
+import { saveUnlessChanged } from "../lib/forms.js";
+import { callExact, own } from "./exact.js";
 
 /** @import { Row } from "./grid.js" */
 
@@ -19,6 +20,7 @@ import { callExact, isSame, own } from "./exact.js";
  * @property {Row} schema Its JSON Schema.
  * @property {string} type The one type other than null that the schema allows, or empty.
  * @property {boolean} isRequired
+ * @property {boolean} [isFile] Whether it is a file field.
  * @property {string} [target] The table to which it refers.
  * @property {string} [setter] Its entry in `fields`.
  */
@@ -54,15 +56,15 @@ export function parseReference(reference) {
  * @returns {Field[]}
  */
 export function fieldsOf({ database, definition = {} }) {
-  const { references = {}, fields = {} } = definition;
+  const { references = {}, fields = {}, files = {} } = definition;
   const { properties = {}, required = [] } = resolved(definition.schema, definition.schema);
-  const names = new Set([...Object.keys(properties), ...required, ...Object.keys(references), ...Object.keys(fields)]);
+  const names = new Set([...Object.keys(properties), ...required, ...Object.keys(references), ...Object.keys(fields), ...Object.keys(files)]);
   return [...names].map((name) => {
     const [schema, reference] = [resolved(own(properties, name), definition.schema), own(references, name)];
     const types = [schema.type ?? []].flat().filter((type) => type !== "null");
     const type = reference ? "string" : types.length === 1 ? types[0] : "";
     const target = reference && `${database}/${parseReference(reference).table}`;
-    return { name, schema, type, isRequired: required.includes(name), target, setter: own(fields, name)?.trim() };
+    return { name, schema, type, isRequired: required.includes(name), isFile: Object.hasOwn(files, name), target, setter: own(fields, name)?.trim() };
   });
 }
 
@@ -91,17 +93,18 @@ export function referrers({ database, short, described }) {
 }
 
 /**
- * Replaces the table's definition or the database's lookups, and returns the warnings. `SetSchema` replaces everything,
- * so the other parts are read again first, and the call is refused if this part is no longer what was shown.
+ * Replaces the table's definition or the database's lookups, unless somebody else has changed that part, and returns the warnings.
  * @param {Table} shown
  * @param {{ definition?: Row, lookups?: Row }} change
  * @returns {Promise<string[]>}
  */
 export async function saveSchema(shown, { definition, lookups }) {
-  const { database, short, described = {}, definition: stored } = await describe(shown.name);
-  if (definition ? !isSame(stored, shown.definition) : !isSame(described.lookups, shown.described?.lookups)) {
-    throw new Error("The schema has changed since it was shown, so nothing was saved. Reload the page to see it as it is now.");
-  }
-  const tables = definition ? { ...described.tables, [short]: definition } : described.tables;
-  return (await call("db/SetSchema", { database, tables, lookups: lookups ?? described.lookups })).warnings;
+  const { database, short } = shown;
+  const schemaOf = (/** @type {Table} */ { described }) => ({ lookups: described?.lookups, tables: described?.tables });
+  const { warnings } = await saveUnlessChanged(schemaOf(shown), {
+    write: (old) => call("db/SetSchema", { database, lookups: lookups ?? old.lookups, tables: { ...old.tables, ...(definition && { [short]: definition }) }, if_schema: old }),
+    read: () => describe(shown.name).then(schemaOf),
+    changedParts: (old) => (definition ? own(old.tables, short) : old.lookups),
+  });
+  return warnings;
 }

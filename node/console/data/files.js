@@ -3,8 +3,8 @@
 import { ApiError, call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { bytes, capital, moment } from "../lib/format.js";
-import { badge, button, card, field, heading, input } from "../lib/widgets.js";
-import { ask, askToDelete, attempt, textarea } from "./dialogs.js";
+import { badge, button, card, codeBlock, copyButton, field, heading, input } from "../lib/widgets.js";
+import { ask, askToDelete, attempt, tell, textarea } from "./dialogs.js";
 import { cell, filterField, firstStep, grid, link, tabs } from "./grid.js";
 import { editPrefixRules } from "./rules.js";
 import { askToUpload, download, onThisNode, toBase64 } from "./transfer.js";
@@ -12,6 +12,7 @@ import { askToUpload, download, onThisNode, toBase64 } from "./transfer.js";
 /** @import { Context, Row } from "./grid.js" */
 
 const EDITABLE_BYTES_MAX = 256 * 1024;
+const REPLACED_BYTES_MAX = 10 << 20;
 /** @type {[string, ...string[]][]} */
 const PARTS = [["Objects", "files"], ["Projects", "files", "file"]];
 
@@ -44,6 +45,8 @@ function objects(signal, folder) {
     actions: (row) => (row.isFolder ? [] : [
       isEditable(row) && ["Edit", attempt(() => edit(row.name, list.refresh))],
       ["Download", attempt(async () => download(onThisNode((await call("space/Download", { name: row.name })).url), row.name))],
+      Boolean(row.url) && ["URL", () => showUrl(row)],
+      ["Replace", () => replace(row, list.refresh)],
       ["Rename", () => rename(row, list.refresh)],
       ["Delete", () => remove(row, list.refresh)],
     ]),
@@ -77,10 +80,33 @@ function trail(folder) {
  */
 async function upload(file, { folder, public: isPublic }) {
   const name = (folder && !folder.endsWith("/") ? `${folder}/` : folder) + file.name;
-  const { url } = await call("space/Upload", { name, visibility: isPublic ? "public" : "private" });
-  const response = await fetch(onThisNode(url), { method: "PUT", body: file, credentials: "omit" });
+  const { url } = await call("space/Upload", { name, visibility: isPublic ? "public" : "private" }).catch((error) => {
+    throw error.body?.reason === "already_exists" ? new Error("A file has this name. Choose “Replace” in its row.") : error;
+  });
+  const response = await fetch(onThisNode(url), { method: "PUT", body: file, credentials: "omit" }).catch(() => {
+    throw new Error("The connection broke, or the file could not be read. Upload it again.");
+  });
   if (response.ok) return;
   throw new ApiError(await response.json().catch(() => ({ detail: `The server returned HTTP ${response.status}.` })));
+}
+
+/** @param {Row} object */
+function showUrl({ name, url }) {
+  const address = codeBlock(url);
+  tell(`The public URL of ${name}`, [address, h("div.row", copyButton(address))]);
+}
+
+/**
+ * @param {Row} object
+ * @param {() => void} changed
+ */
+function replace({ name, etag }, changed) {
+  const chooser = input({ type: "file", required: true });
+  ask(`Replace ${name}`, "Replace", field("New content", chooser, "The file keeps its name, visibility, metadata and expiry."), async () => {
+    if (chooser.files[0].size > REPLACED_BYTES_MAX) throw new Error("A replacement may have at most 10 MiB. Delete the file, and upload the new one.");
+    const [{ object: { visibility, metadata, ttl } }, object] = await Promise.all([call("space/Head", { name }), toBase64(chooser.files[0])]);
+    await call("space/Update", { name, object, visibility, metadata, ttl, if_match: etag }).finally(changed);
+  });
 }
 
 /** @param {Row} object */

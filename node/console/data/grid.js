@@ -1,8 +1,12 @@
 // The grid that every data page is made of: a filter, one page of rows with their actions, and a pager.
 
-import { fill, h, href, prose } from "../lib/dom.js";
+import { chosenAccount } from "../lib/account.js";
+import { h, href, prose } from "../lib/dom.js";
+import { count } from "../lib/format.js";
 import { live } from "../lib/live.js";
-import { button, field, form, input, notice, table } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { button, field, input, notice, table } from "../lib/widgets.js";
+import { selection } from "./selection.js";
 
 /** @typedef {Record<string, any>} Row An item of a reply. */
 /** @typedef {Record<string, string>} Values The fields of a form. */
@@ -19,8 +23,8 @@ import { button, field, form, input, notice, table } from "../lib/widgets.js";
 /**
  * @typedef {object} Grid
  * @property {string} label
- * @property {(request: Row, signal: AbortSignal) => Promise<{ rows: Row[], cursor?: string, note?: string, warnings?: string[] }>} load
- *   Reads a page. The request has `limit`, `cursor` and the filters that are not empty.
+ * @property {(request: Row, signal: AbortSignal) => Promise<{ rows: Row[], cursor?: string, total?: number, note?: string, warnings?: string[] }>} load
+ *   Reads a page. The request has `limit`, `cursor` and the filters that are not empty. `total` counts the matches on all pages.
  * @property {Column[] | ((rows: Row[]) => Column[])} columns
  * @property {(row: Row) => string} key Identifies a row, and names it for screen readers.
  * @property {unknown} none Says how to make the first row.
@@ -32,7 +36,7 @@ import { button, field, form, input, notice, table } from "../lib/widgets.js";
  * @property {number} [everyMs] How often the page is read again.
  */
 
-const PAGE_ROWS = 25;
+const PAGE_SIZES = [25, 100, 500];
 /** Reads count against the account's quotas and can be costly, so most grids are read again only on request. */
 export const RARELY_MS = 3_600_000;
 const CELL_CHARS_MAX = 200;
@@ -47,15 +51,33 @@ export function grid(signal, { label, load, columns, key, none, filters, apply =
   const bar = filters && form("row.filters", () => turn([], readFilter()), filters, h("button", apply));
   /** @returns {Row} */
   const readFilter = () => Object.fromEntries([...new FormData(bar ?? undefined)].filter(([, value]) => value));
-  const selected = bulk && selection(bulk, key);
-  let filter = readFilter();
+  // The browser keeps the state of a history entry through a reload.
+  const stateKey = `${chosenAccount()} ${label}`;
+  const kept = history.state?.[stateKey];
+  for (const control of (kept && bar?.elements) ?? []) if (control.name) control.value = kept.filter[control.name] ?? "";
+  let [filter, limit] = [readFilter(), kept?.limit ?? PAGE_SIZES[0]];
+  /** The filter whose rows are shown. @type {Row | undefined} */
+  let shownFilter;
   /** @type {string[]} The cursors that lead to the current page. */
   let trail = [];
+  const selected = bulk && selection(bulk, key, (cursor) => load({ ...filter, limit: PAGE_SIZES.at(-1), cursor }, signal));
 
   /** @param {string[]} to */
   function turn(to, wanted = filter) {
+    if (wanted !== filter) selected?.clear();
     [trail, filter] = [to, wanted];
+    history.replaceState({ ...history.state, [stateKey]: { filter, limit } }, "");
     view.refresh();
+    if (element.getBoundingClientRect().top < 0) element.scrollIntoView();
+  }
+
+  /** @param {number} size */
+  function sizeButton(size) {
+    const onclick = () => {
+      limit = size;
+      turn([]);
+    };
+    return h("button", { type: "button", onclick, "aria-pressed": String(size === limit), "aria-label": `${size} rows on a page` }, size);
   }
 
   /** @param {Row} row */
@@ -63,61 +85,45 @@ export function grid(signal, { label, load, columns, key, none, filters, apply =
     h("button", { type: "button", onclick: run, "aria-label": `${name} ${key(row)}` }, name));
 
   const view = live(signal, everyMs, async (/** @type {AbortSignal} */ signal) => {
-    const here = trail;
-    const { rows, cursor, note, warnings = [] } = await load({ ...filter, limit: PAGE_ROWS, cursor: here.at(-1) }, signal);
+    const [here, wanted] = [trail, filter];
+    const { rows, cursor, total, note, warnings = [] } = await load({ ...filter, limit, cursor: here.at(-1) }, signal).catch((error) => {
+      // The rows of an earlier query must not be taken for those of this one.
+      if (wanted === filter && wanted !== shownFilter) {
+        view.forget();
+        selected?.clear();
+      }
+      throw error;
+    });
+    signal.throwIfAborted();
+    if (wanted !== shownFilter) selected?.clear();
+    shownFilter = wanted;
     const shown = Array.isArray(columns) ? [...columns] : rows.length > 0 ? columns(rows) : [];
-    if (selected) shown.unshift(selected.column(rows));
+    if (selected) shown.unshift(selected.column(rows, total));
     if (actions) shown.push(["Actions", buttons, "actions"]);
     const isPaged = here.length > 0 || Boolean(cursor);
     const nothing = isPaged ? "This page is empty." : Object.keys(filter).length > 0 ? "Nothing matches the filter." : none;
-    const status = [note, isPaged && `Page ${here.length + 1}`].filter(Boolean).join(" · ");
+    const matches = total !== undefined && Object.keys(filter).length > 0 && `${count(total)} ${total === 1 ? "matches" : "match"}`;
+    const status = [matches, note, isPaged && `Page ${here.length + 1}`].filter(Boolean).join(" · ");
     return [
       warnings.map((warning) => notice("warn", warning, undefined)),
       table({ label, rows, columns: shown, key, none: nothing }),
       below?.(),
       h("div.row.pager",
         status && h("small.grow", status),
+        (isPaged || rows.length > PAGE_SIZES[0]) && h("div.row.sizes", { role: "group", "aria-label": "Rows on a page" }, PAGE_SIZES.map(sizeButton)),
         here.length > 0 && button("Previous page", () => turn(here.slice(0, -1))),
         cursor && button("Next page", () => turn([...here, cursor])),
       ),
     ];
   });
 
-  return Object.assign(h("div.grid", bar, view, selected?.bar), { refresh: () => void view.refresh() });
-}
-
-/**
- * The checkboxes of a grid, and the bar with the actions for the selected rows. Reading a page clears the selection, so
- * that an action never applies to a row that was not seen as it is.
- * @param {(rows: Row[]) => Action[]} actions
- * @param {(row: Row) => string} key
- */
-function selection(actions, key) {
-  const bar = h("div.row.selection");
-
-  /** @param {Row[]} rows */
-  function select(rows, isSelected = (/** @type {HTMLInputElement} */ box) => box.checked) {
-    /** @type {HTMLInputElement[]} */
-    const [all, ...boxes] = bar.parentElement?.querySelectorAll(".select input") ?? [];
-    for (const box of boxes) box.checked = isSelected(box);
-    const chosen = rows.filter((_, at) => boxes[at]?.checked);
-    const isAll = chosen.length === rows.length;
-    if (all) Object.assign(all, { checked: isAll && chosen.length > 0, indeterminate: !isAll && chosen.length > 0 });
-    fill(bar, chosen.length > 0 && [
-      h("strong.grow", { role: "status" }, `${chosen.length} selected`),
-      actions(chosen).map(([label, run]) => button(label, run)),
-    ]);
-  }
-
-  /** @type {(rows: Row[]) => Column} */
-  function column(rows) {
-    select([], () => false);
-    /** @type {(label: string, onclick: (event: any) => void) => unknown} */
-    const box = (label, onclick) => h("label", h("input", { type: "checkbox", onclick }), h("span.unseen", label));
-    const all = box("Select all on this page", ({ target: { checked } }) => select(rows, () => checked));
-    return [all, (row) => box(`Select ${key(row)}`, () => select(rows)), "select"];
-  }
-  return { bar, column };
+  /** A write has changed the selected rows, so they are no longer as they were seen. */
+  const refresh = () => {
+    selected?.clear();
+    view.refresh();
+  };
+  const element = h("div.grid", bar, view, selected?.bar);
+  return Object.assign(element, { refresh });
 }
 
 /**

@@ -7,7 +7,7 @@ import { badge, button, codeBlock, copyButton, field, heading, input } from "../
 import { askToDelete, attempt, tell } from "./dialogs.js";
 import { cell, filterField, grid } from "./grid.js";
 import { editPrefixRules } from "./rules.js";
-import { askToUpload, onThisNode, toBase64 } from "./transfer.js";
+import { askToUpload, download, onThisNode, toBase64 } from "./transfer.js";
 
 /** @import { Context, Row } from "./grid.js" */
 
@@ -31,13 +31,14 @@ export function pictures({ signal }) {
     key: (row) => row.name,
     actions: (row) => [
       ["View", () => view(row)],
+      ["Download", () => download(onThisNode(row.url), row.name)],
       ["Delete", () => askToDelete(row.name, "The picture is deleted, and its links stop working.", () =>
         call("image/Delete", { url: row.url }).then(list.refresh))],
     ],
     none: "There are no pictures yet. Add one with “Upload”, or call `image.Upload`.",
   });
   const fields = [
-    h("p.muted", "A picture replaces a stored one that has the same name."),
+    h("p.muted", "A picture replaces a stored one that has the same name, and keeps its visibility and its variants."),
     field("Public", input({ name: "public", type: "checkbox" }), "Anybody who has its URL can see a public picture."),
   ];
   return [
@@ -71,5 +72,7 @@ function view({ name, url, details }) {
  * @param {Row} values
  */
 async function upload(file, values) {
-  await call("image/Upload", { name: file.name, base64: await toBase64(file), private: !values.public });
+  const { images: [first] } = await call("image/List", { prefix: file.name, limit: 1 });
+  const { private: isPrivate = !values.public, variants } = first?.name === file.name ? first.details : {};
+  await call("image/Upload", { name: file.name, base64: await toBase64(file), private: isPrivate, variants });
 }

@@ -64,7 +64,7 @@ function jsonView(record) {
  * @returns {Editor}
  */
 function formView(table, record, isNew) {
-  const known = fieldsOf(table).filter(({ name }) => isNew || name !== "id");
+  const known = fieldsOf(table).filter(({ name, isFile }) => !isFile && (isNew || name !== "id"));
   const others = [...new Set([...Object.keys(record), ...(isNew ? ["id"] : [])])]
     .filter((name) => !known.some((field) => field.name === name))
     .map((name) => ({ name, schema: {}, type: "", isRequired: false }));
@@ -90,17 +90,18 @@ function fieldEditor(described, value, isNew) {
   const options = schema.enum ?? (type === "boolean" ? [true, false] : undefined);
   const hasDefault = isNew && schema.default !== undefined;
   const blank = hasDefault ? `Default: ${shown(schema.default)}` : value === null ? "null" : "";
-  const control = options ? optionControl(options, value, blank || "Not set") : textControl(type, schema, value, blank);
+  const control = options ? optionControl(options, value, blank || "Not set") : (timeControl(schema, value) ?? textControl(type, schema, value, blank));
   const before = control.value;
 
   function read() {
     if (control.value === before) return value;
+    if (control.value !== "" && control.type === "datetime-local") return new Date(`${control.value}Z`).toISOString();
     if (control.value !== "") return parseAs(options ? "json" : type, name, control.value);
     if (isNew || !isRequired) return undefined;
     return [schema.type].flat().includes("null") ? null : type === "string" && !target ? "" : undefined;
   }
 
-  const note = [options || target ? "" : wanted, isRequired && "required"].filter(Boolean).join(", ");
+  const note = [options || target ? "" : control.type === "datetime-local" ? "UTC" : wanted, isRequired && "required"].filter(Boolean).join(", ");
   const help = schema.description ?? own(STAMPS, setter) ?? (isNew && name === "id" ? "Leave it empty to get a new UUID." : "");
   const element = field([name.trim() || '""', note && [" ", h("small", note)]], control, help);
   if (target && !options) element.append(...reference(target, control));
@@ -118,6 +119,18 @@ const shown = (value) => (typeof value === "string" ? value : JSON.stringify(val
 function optionControl(options, value, blank) {
   const all = value == null || options.some((option) => isSame(option, value)) ? options : [...options, value];
   return select([["", blank], ...all.map((option) => [JSON.stringify(option), shown(option)])], { value: JSON.stringify(value) });
+}
+
+/**
+ * Returns the browser's control for a date or a time, unless the field has another format or a value that it cannot show.
+ * @param {Row} schema
+ * @param {unknown} value
+ */
+function timeControl({ format }, value) {
+  const time = typeof value === "string" ? Date.parse(value) : NaN;
+  if (!["date", "date-time"].includes(format) || (value != null && Number.isNaN(time))) return undefined;
+  const text = value == null ? "" : new Date(time).toISOString();
+  return input(format === "date" ? { type: "date", value: text.slice(0, 10) } : { type: "datetime-local", step: "any", value: text.slice(0, 19) });
 }
 
 /**

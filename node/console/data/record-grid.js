@@ -7,6 +7,7 @@ import { button, field, input, select } from "../lib/widgets.js";
 import { addressBook } from "./addresses.js";
 import { columnChoice, rankedFields } from "./columns.js";
 import { fieldsOf } from "./definition.js";
+import { tell } from "./dialogs.js";
 import { exportDialog } from "./export.js";
 import { cell, grid } from "./grid.js";
 import { nearestRows, SCORE, vectorProgress } from "./meaning.js";
@@ -33,6 +34,10 @@ export function recordGrid(context, table, [name, id]) {
   const order = select([["", "Ascending"], ["desc", "Descending"]], { name: "order" });
   /** @type {Row} The request of the page that is shown. */
   let shown = {};
+  /** Whether that request is of the last query, which may have been refused. */
+  let isCurrent = false;
+  /** @type {number | undefined} */
+  let matches;
   /** @type {string[]} */
   let userFields = [];
   /** @type {string[]} */
@@ -43,7 +48,7 @@ export function recordGrid(context, table, [name, id]) {
     const words = wordsOf(text);
     cautions = [];
     if (words.length === 0) return { query: text, params: name && /\$id\b/.test(text) ? { id } : undefined };
-    const ends = await Promise.all(["asc", "desc"].map((order) => readRows(table, { order, limit: SAMPLE_RECORDS, expand: [] }, signal)));
+    const ends = await Promise.all(["asc", "desc"].map((order) => readRows(table, { order, limit: SAMPLE_RECORDS, expand: [], links: [] }, signal)));
     const texts = await Promise.all(words.map(async (word) => [word, ...(await users.idsOf(word))]));
     const { skipped, ...query } = wordQuery(texts, table, ends.flatMap(({ rows }) => rows.map(({ record }) => record)));
     if (skipped.length > 0) cautions = [`The search leaves out ${plural(skipped.length, "field")}, such as ${skipped[0]}. Use fewer words, or a query.`];
@@ -63,7 +68,7 @@ export function recordGrid(context, table, [name, id]) {
     const content = (/** @type {Row} */ row) => {
       const value = recordCell(fields, row, name, userFields.includes(name) ? users.show : cell);
       // A phone shows only the first columns, so the first one opens the record, unless it is a link already.
-      return at > 0 || value.tagName === "A" ? value : button(value, () => edit(table, row, records.refresh), "opener");
+      return at > 0 || value.matches("a, :has(a)") ? value : button(value, () => edit(table, row, records.refresh), "opener");
     };
     if (shown.near) return [name.trim() || '""', content];
     return [button(name.trim() || '""', sort, "sort"), content, "", { "aria-sort": direction }];
@@ -78,14 +83,17 @@ export function recordGrid(context, table, [name, id]) {
       field("Order", order, ""),
     ],
     async load({ query = "", near = "", ...rest }, signal) {
+      isCurrent &&= Boolean(rest.cursor);
       // A cursor continues the query that it came from.
       const request = rest.cursor ? { ...shown, ...rest } : { ...rest, near: near.trim() || undefined, ...(await queryFor(query.trim(), signal)) };
       const [page, all] = await Promise.all([read(request, signal), call("db/Count", { table: table.name }, signal)]);
+      const { query: condition, params } = request;
+      const counted = rest.cursor ? { count: matches } : condition ? await call("db/Count", { table: table.name, query: condition, params }, signal) : all;
       // A search can notice a new model and start a rebuild, so the progress is read after it.
       const progress = meaning && (await vectorProgress(table, signal));
       const objects = page.rows.map(({ record }) => record);
       const withUsers = await users.loadFields(objects, fields);
-      if (!signal.aborted) [shown, userFields] = [request, withUsers];
+      if (!signal.aborted) [shown, userFields, matches, isCurrent] = [request, withUsers, Number(counted.count), true];
       if (objects.length > 0) choice.add(rankedFields(objects, [...fields, ...withUsers.map((name) => ({ name, target: "users" }))]));
       const notes = [
         `${plural(all.count, "record")} in the table`,
@@ -93,7 +101,7 @@ export function recordGrid(context, table, [name, id]) {
         name && `$id is ${id}`,
         choice.hidden() > 0 && plural(choice.hidden(), "hidden column"),
       ];
-      return { ...page, warnings: [...cautions, ...page.warnings, ...(progress?.warnings ?? [])], note: notes.filter(Boolean).join(" · ") };
+      return { ...page, total: request.near ? undefined : matches, warnings: [...cautions, ...page.warnings, ...(progress?.warnings ?? [])], note: notes.filter(Boolean).join(" · ") };
     },
     columns: () => [...(shown.near ? [SCORE] : []), ...choice.shown().map(column)],
     key: shownId,
@@ -106,6 +114,7 @@ export function recordGrid(context, table, [name, id]) {
   });
 
   const exportAll = (/** @type {Row} */ request) =>
-    exportDialog(table.name, choice.shown(), (cursor) => read(request.near ? request : { ...request, cursor, limit: 1000, expand: [] }, context.signal));
-  return Object.assign(records, { tools: [button("Columns", () => choice.edit(records.refresh)), button("Export", () => exportAll(shown))] });
+    exportDialog(table.name, choice.shown(), (cursor) => read(request.near ? request : { ...request, cursor, limit: 1000, expand: [], links: [] }, context.signal));
+  const exportShown = () => (isCurrent ? exportAll(shown) : tell("There is nothing to export", h("p", "The query has been refused, or has not been answered yet.")));
+  return Object.assign(records, { tools: [button("Columns", () => choice.edit(records.refresh)), button("Export", exportShown)] });
 }

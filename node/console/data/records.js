@@ -2,7 +2,8 @@
 
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
-import { plural } from "../lib/format.js";
+import { capital, plural } from "../lib/format.js";
+import { requireDone } from "../lib/forms.js";
 import { field, input } from "../lib/widgets.js";
 import { fieldColumns, titleOf } from "./columns.js";
 import { fieldsOf, referrers } from "./definition.js";
@@ -10,11 +11,15 @@ import { ask, askToDelete } from "./dialogs.js";
 import { callExact, isSame, own, parseAs } from "./exact.js";
 import { cell, link } from "./grid.js";
 import { recordEditor } from "./record-form.js";
+import { onThisNode } from "./transfer.js";
 
 /** @import { Field, Table } from "./definition.js" */
 /** @import { Column, Row } from "./grid.js" */
 
 const EXPANDED_MAX = 8;
+const FILES_SHOWN_MAX = 3;
+/** The most writes of one commit. */
+const BATCH_MAX = 100;
 const CHANGED = "The record has changed or was deleted since it was shown, so nothing was done. Cancel to see it as it is now.";
 
 /** @param {Row} row */
@@ -29,7 +34,8 @@ export const shownId = ({ record }) => (typeof record._id === "string" ? record.
  */
 export async function readRows(table, request, signal) {
   const expand = request.expand ?? fieldsOf(table).filter(({ target }) => target).map(({ name }) => name).slice(0, EXPANDED_MAX);
-  const read = (/** @type {Row} */ more) => callExact("db/Read", { ...request, table: table.name, ...more }, signal);
+  const links = request.links ?? Object.keys(table.definition?.files ?? {});
+  const read = (/** @type {Row} */ more) => callExact("db/Read", { ...request, ...(links.length > 0 && { links }), table: table.name, ...more }, signal);
   const page = await read(expand.length > 0 ? { expand } : {}).catch((error) => {
     if (error.body?.reason !== "expansion_too_large") throw error;
     return read({});
@@ -72,8 +78,21 @@ export function recordColumns(table, rows) {
  */
 export function recordCell(fields, { record, related }, name, show = cell) {
   const [value, target] = [own(record, name), fields.find((field) => field.name === name)?.target];
+  if (fields.find((field) => field.name === name)?.isFile && value) return fileCell([value].flat());
   if (!target || !value || typeof value !== "string") return show(value);
   return link(titleOf(own(related, name) ?? {}) ?? value, "tables", target, "records", value);
+}
+
+/** Links to the first files of a file field, with thumbnails of its pictures. @param {Row[]} files */
+function fileCell(files) {
+  const one = (/** @type {Row} */ file) => {
+    if (typeof file?.url !== "string") return cell(file?.name ?? file);
+    const url = onThisNode(file.url);
+    const isPicture = /^image\/(gif|jpeg|png|webp)$/.test(file.type);
+    const label = isPicture ? h("img.thumbnail", { loading: "lazy", alt: file.name, src: `${url}&w=160&h=160&fit=cover` }) : cell(file.name);
+    return h("a", { href: url, download: file.name }, label);
+  };
+  return h("div.row.files", files.slice(0, FILES_SHOWN_MAX).map(one), files.length > FILES_SHOWN_MAX && h("small", `+${files.length - FILES_SHOWN_MAX}`));
 }
 
 /**
@@ -98,6 +117,7 @@ export function edit(table, row, changed) {
   const content = [
     h("p.muted", "Id ", h("code", shownId(row)), `, version ${row.version}. Only the fields that you change are written.`),
     element,
+    table.definition?.history && h("p.muted.links", h("a", { href: href("tables", table.name, "history", shownId(row)) }, "History of this record")),
     links.length > 0 && h("p.muted.links", "Records that refer to it:", links),
   ];
   ask(`Edit ${title(row)}`, "Save", content, async () => {
@@ -169,16 +189,50 @@ async function write(endpoint, table, row, fields) {
 }
 
 /**
- * Makes the same write to all rows, in one commit.
+ * Makes the same write to all rows. Rows that fit into one commit are written together or not at all. Of more, those that
+ * are refused are reported.
  * @param {Table} table
  * @param {Row[]} rows
  * @param {Row} fields
  */
 async function writeAll(table, rows, fields) {
-  const writes = await Promise.all(rows.map(async (row) => ({ id: await idOf(table, row), if_version: row.version, ...fields })));
-  await call("db/Batch", { table: table.name, writes }).catch((error) => {
-    const at = error.body?.failed_at?.write;
-    const why = error.body?.reason === "other_version" ? CHANGED : error.message.replace(`writes[${at}]: `, "");
+  if (rows.length <= BATCH_MAX) return writeTogether(table, rows, fields);
+  /** A cascade, or an earlier try, may have deleted the record. @type {(row: Row, error: Error) => Promise<string | undefined>} */
+  const problemOf = async (row, { message }) =>
+    (fields.op === "delete" && (await call("db/Read", { table: table.name, id: shownId(row) })).records.length === 0 ? undefined : message);
+  const results = [];
+  for (let first = 0; first < rows.length; first += BATCH_MAX) {
+    const batch = rows.slice(first, first + BATCH_MAX);
+    const isDone = await writeTogether(table, batch, fields).then(() => true, refusalAsFalse);
+    const { op, ...change } = fields;
+    for (const row of batch) {
+      const problem = isDone ? undefined : await write(capital(op), table, row, change).then(() => undefined, (error) => problemOf(row, error));
+      results.push({ item: title(row), problem });
+    }
+  }
+  requireDone(results);
+}
+
+/** After a lost answer, the batch must be sent again as it was. @param {Row} error */
+function refusalAsFalse(error) {
+  if (error.body?.outcome === "unknown") throw error;
+  return false;
+}
+
+/** @type {typeof writeAll} */
+async function writeTogether(table, rows, fields) {
+  const seen = await Promise.all(rows.map(async (row) => ({ id: await idOf(table, row), version: row.version })));
+  // One deletion can remove a later record by cascade, so a database checks all versions before the first write.
+  const sent = table.database
+    ? call("db/Transact", {
+      database: table.database,
+      checks: seen.map((check) => ({ ...check, table: table.name })),
+      writes: seen.map(({ id }) => ({ id, table: table.name, ...fields })),
+    })
+    : call("db/Batch", { table: table.name, writes: seen.map(({ id, version }) => ({ id, if_version: version, ...fields })) });
+  await sent.catch((error) => {
+    const at = error.body?.failed_at?.write ?? error.body?.failed_at?.check;
+    const why = ["other_version", "conflict"].includes(error.body?.reason) ? CHANGED : error.message.replace(`writes[${at}]: `, "");
     error.message = at === undefined ? why : `${title(rows[at])}: ${why}`;
     throw error;
   });
@@ -192,7 +246,7 @@ async function writeAll(table, rows, fields) {
 async function idOf(table, { record, version }) {
   if (typeof record._id !== "string") return record.id;
   for (const id of [record._id, record.id].filter((id) => id && typeof id === "string")) {
-    const { records, versions } = await callExact("db/Read", { table: table.name, id });
+    const { records, versions } = await callExact("db/Read", { table: table.name, id, links: Object.keys(table.definition?.files ?? {}) });
     if (versions[0] === version && isSame(records[0], record)) return id;
   }
   throw new Error(CHANGED);

@@ -13,6 +13,9 @@ import { cell, grid, link } from "./grid.js";
 /** @typedef {(shown: Table, change: { definition?: Row, lookups?: Row }) => Promise<void>} Save */
 
 const TYPES = ["string", "integer", "number", "boolean", "array", "object"];
+/** These are texts with a `format`. */
+const TIMES = [["date", "date"], ["date-time", "date and time"]];
+const CLOSES_TABLE = "Once the schema names a field, writes and queries can name only the fields that it has.";
 const EFFECTS = [["restrict", "Refuse the deletion"], ["cascade", "Delete this record too"], ["unset", "Remove the field"]];
 const STANDALONE = "A standalone table has no schema. The tables of a database have one: choose “New table” and a name such as `shop/orders`.";
 const SETTER_HELP = "`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule. If it is empty, whoever may write the record sets it.";
@@ -37,7 +40,7 @@ export function schemaCards(signal, table) {
     load: async (_, signal) => ({ rows: fieldsOf((table = await describe(table.name, signal))) }),
     columns: [
       ["Field", (row) => [cell(row.name), row.isRequired && badge("Required")]],
-      ["Type", (row) => (row.target ? link(row.target, "tables", row.target) : cell(row.schema.enum ?? [row.schema.type ?? "any"].flat().join(" or ")))],
+      ["Type", (row) => (row.target ? link(row.target, "tables", row.target) : cell(row.schema.enum ?? row.schema.format ?? [row.schema.type ?? "any"].flat().join(" or ")))],
       ["Default", (row) => cell(row.schema.default)],
       ["Set by", (row) => cell(row.setter)],
     ],
@@ -101,12 +104,14 @@ function editField(table, shown, save) {
   const written = own(schema?.properties ?? {}, name) ?? (shown ? {} : { type: "string" });
   const reference = own(references, name) ?? "";
   const text = (/** @type {unknown} */ value) => (typeof value === "string" && shown?.type === "string" ? value : JSON.stringify(value) ?? "");
-  const before = { type: [written.type ?? []].flat().join(","), default: text(written.default), values: (written.enum ?? []).map(text).join("\n") };
-  const types = [...new Set([...TYPES, before.type])].filter(Boolean).map((type) => [type, type.replaceAll(",", " or ")]);
+  const isTime = (/** @type {unknown} */ format) => TIMES.some(([name]) => name === format);
+  const type = written.type === "string" && isTime(written.format) ? written.format : [written.type ?? []].flat().join(",");
+  const before = { type, default: text(written.default), values: (written.enum ?? []).map(text).join("\n") };
+  const types = [...new Set([...TYPES, before.type])].filter((type) => type && !isTime(type)).map((type) => [type, type.replaceAll(",", " or ")]);
   const tables = Object.keys(table.described?.tables).map((name) => [name, name]);
   const content = h("div.fields.pairs",
     field("Name", input({ name: "name", value: name, readonly: Boolean(shown), required: true }), ""),
-    field("Type", select([...types, ["", "Any"]], { name: "type", value: before.type }), ""),
+    field("Type", select([...types, ...TIMES, ["", "Any"]], { name: "type", value: before.type }), ""),
     field("Default", input({ name: "default", value: before.default }), "It also reaches the stored records that lack the field."),
     field("Allowed values", textarea("values", 2, before.values), "One on each line. If there are none, all are allowed."),
     field("Refers to", select([["", "No table"], ...tables], { name: "target", value: parseReference(reference).table }), ""),
@@ -114,12 +119,13 @@ function editField(table, shown, save) {
     field("Set by", input({ name: "setter", value: setter }), SETTER_HELP),
     field("Required", input({ name: "required", type: "checkbox", checked: isRequired }), ""),
   );
-  ask(shown ? `Edit the field ${name}` : "New field", "Save", content, (/** @type {Values} */ values) => {
+  const closes = !schema?.properties && schema?.additionalProperties === undefined && notice("warn", CLOSES_TABLE, undefined);
+  ask(shown ? `Edit the field ${name}` : "New field", "Save", [closes, content], (/** @type {Values} */ values) => {
     const named = shown ? name : values.name.trim();
     if (!shown && fieldsOf(table).some((field) => field.name === named)) throw new Error(`There is a field ${named} already.`);
     // Keywords that the form does not show, and those that were not changed, stay as they are written.
     const property = { ...written };
-    const types = values.type.split(",").filter(Boolean);
+    const types = isTime(values.type) ? ["string"] : values.type.split(",").filter(Boolean);
     const type = types.find((type) => type !== "null") ?? "json";
     const lines = values.values.split(/\r?\n/).filter((line) => line.trim());
     const isRetyped = values.type !== before.type;
@@ -131,6 +137,7 @@ function editField(table, shown, save) {
       return at < 0 ? parseAs(type, label, typed) : kept[at];
     };
     if (isRetyped) property.type = types.length > 1 ? types : types[0];
+    if (isRetyped && (isTime(values.type) || isTime(written.format))) property.format = isTime(values.type) ? values.type : undefined;
     if (isRetyped || values.default !== before.default) property.default = values.default ? valueOf("The default", values.default) : undefined;
     if (isRetyped || lines.join("\n") !== before.values) {
       property.enum = lines.length > 0 ? lines.map((line) => valueOf("Each allowed value", line.trim())) : undefined;

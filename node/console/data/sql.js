@@ -2,7 +2,8 @@
 
 import { call, parseExact, send } from "../lib/api.js";
 import { fill, h, href } from "../lib/dom.js";
-import { card, empty, field, form, heading, input, notice, select } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { card, empty, field, heading, input, notice, select } from "../lib/widgets.js";
 import { textarea } from "./dialogs.js";
 import { parseObject } from "./exact.js";
 import { resultCards } from "./sql-result.js";

@@ -8,6 +8,7 @@ import { button, field, heading, input, notice } from "../lib/widgets.js";
 import { describe, normalized, saveSchema } from "./definition.js";
 import { ask, askToDeleteAll } from "./dialogs.js";
 import { filterField, grid, itemHeading, link, RARELY_MS, tabs } from "./grid.js";
+import { historyCard } from "./history.js";
 import { importDialog } from "./import.js";
 import { indexCards } from "./indexes.js";
 import { recordGrid } from "./record-grid.js";
@@ -145,11 +146,12 @@ async function one(context, table, part, rest) {
   const page = (current, content, ...actions) => [
     itemHeading("tables", "Tables", name, button("Delete table", drop), actions),
     closed ? notice("warn", "This table is closed to writes.", closed) : [],
-    tabs(current, ["Records", "Schema", "Indexes", "Rules"].map((label) => [label, "tables", name, label.toLowerCase()])),
+    tabs(current, ["Records", "Schema", "Indexes", "Rules", ...(table.database ? ["History"] : [])].map((label) => [label, "tables", name, label.toLowerCase()])),
     content,
   ];
   if (part === "schema") return page("Schema", schemaCards(signal, table));
   if (part === "indexes") return page("Indexes", indexCards(signal, table));
+  if (part === "history") return page("History", historyCard(signal, table, rest[0]));
   if (part === "rules") return page("Rules", await ruleCards(signal, table, rest[0]));
 
   const records = recordGrid(context, table, part === "where" ? rest : []);

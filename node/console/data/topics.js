@@ -117,7 +117,7 @@ function groupGrid(signal, topic, changed) {
       left -= Number(reply.events);
       replies.push(reply);
     }
-    warnAfterReplay(replies);
+    reportReplay(replies);
   };
   return grid(signal, {
     label: "Groups",
@@ -172,7 +172,7 @@ function deadGrid(signal, topic, changed) {
     actions: (row) => [
       ["View", () => showJson("Dead letter", row)],
       ["Replay", attempt(() => askToReplay("Replay this event?", address(row), (request) =>
-        call("event/ReplayDeadLetters", request).then((reply) => warnAfterReplay([reply])).then(changed)))],
+        call("event/ReplayDeadLetters", request).then((reply) => reportReplay([reply])).finally(changed)))],
       ["Delete", () => askToDelete("this dead letter", "The event can no longer be replayed.", () =>
         call("event/DeleteDeadLetters", address(row)).then(changed))],
     ],
@@ -202,7 +202,8 @@ function eventGrid(signal, topic) {
 }
 
 /** @param {Row[]} replies The replies of `event.ReplayDeadLetters`. */
-function warnAfterReplay(replies) {
+function reportReplay(replies) {
+  if (sum(replies, "events") + sum(replies, "duplicates") === 0) throw new Error("Nothing was replayed. Somebody has replayed or deleted this meanwhile.");
   const ids = replies.flatMap((reply) => reply.unprotected_ids ?? []);
   const warning = `The request ids of these events may have expired, so their writes can repeat: ${ids.join(", ")}`;
   const warnings = ids.length > 0 ? [warning] : [];

@@ -1,6 +1,7 @@
 // Moves the bytes of files and pictures between the browser and the node.
 
 import { h } from "../lib/dom.js";
+import { requireDone } from "../lib/forms.js";
 import { field, input } from "../lib/widgets.js";
 import { ask } from "./dialogs.js";
 
@@ -37,7 +38,7 @@ export function toBase64(blob) {
 export const download = (url, name) => h("a", { href: url, download: name.split("/").at(-1) }).click();
 
 /**
- * Asks for files and uploads them one by one. After an error, a second attempt skips those that have arrived.
+ * Asks for files and uploads them one by one. It goes on after a refusal, and a second attempt skips those that have arrived.
  * @param {string} title
  * @param {string} accept The media types that the file chooser offers.
  * @param {unknown[]} fields
@@ -50,19 +51,15 @@ export function askToUpload(title, accept, fields, upload, changed) {
   const [status, done] = [h("small", { role: "status" }), new Set()];
   ask(title, "Upload", [field("Files", chooser), fields, status], async (values) => {
     const files = Array.from(chooser.files ?? []).filter((file) => !done.has(file));
-    try {
-      // Closing the dialog stops the upload after the current file.
-      for (const file of files) {
-        if (!chooser.isConnected) return;
-        status.textContent = `Uploading ${file.name}…`;
-        await upload(file, values).catch((error) => {
-          throw Object.assign(new Error(`${file.name}: ${error.message}`), { body: error.body });
-        });
-        done.add(file);
-      }
-    } finally {
-      status.textContent = "";
-      changed();
+    const results = [];
+    // Closing the dialog stops the upload after the current file.
+    for (const file of files) {
+      if (!chooser.isConnected) break;
+      status.textContent = `Uploading ${file.name}…`;
+      results.push({ item: file.name, problem: await upload(file, values).then(() => void done.add(file), (error) => error.message) });
     }
+    status.textContent = "";
+    changed();
+    requireDone(results);
   });
 }

@@ -3,7 +3,8 @@
 import { call } from "../lib/api.js";
 import { fill, h, prose } from "../lib/dom.js";
 import { capital } from "../lib/format.js";
-import { badge, card, empty, field, form, input, notice, select } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { badge, card, empty, field, input, notice, select } from "../lib/widgets.js";
 import { jsonField, textarea } from "./dialogs.js";
 import { parseObject } from "./exact.js";
 import { filterField, grid } from "./grid.js";

@@ -1,6 +1,6 @@
 // Wallets and their statements. These pages only read; money is moved through the API.
 
-import { call } from "../lib/api.js";
+import { ApiError, call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { moment } from "../lib/format.js";
 import { live } from "../lib/live.js";
@@ -85,6 +85,9 @@ function one(signal, id) {
     key: (row) => row.id,
     none: firstStep("This wallet has no transactions. Add an amount with", "wallet.Credit"),
   });
+  // Each card has the balance, so all are read again together.
+  statement.addEventListener("submit", () => [figures, transactions].forEach((part) => part.refresh()));
+  transactions.addEventListener("submit", () => [figures, statement].forEach((part) => part.refresh()));
   return [
     itemHeading("wallets", "Wallets", id),
     figures,
@@ -102,4 +105,7 @@ const rangeFields = () => [
  * Converts the first and last day to the times of a request, whose end is exclusive.
  * @param {Row} days
  */
-const range = ({ from, to }) => ({ from: from && new Date(from), to: to && new Date(Date.parse(to) + DAY_MS) });
+function range({ from, to }) {
+  if (from > to) throw new ApiError({ code: 400, detail: "The first day is after the last day." });
+  return { from: from && new Date(from), to: to && new Date(Date.parse(to) + DAY_MS) };
+}

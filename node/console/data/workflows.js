@@ -4,6 +4,7 @@ import { call } from "../lib/api.js";
 import { actionForm, editor } from "../lib/deployments.js";
 import { h, href } from "../lib/dom.js";
 import { capital, count, moment } from "../lib/format.js";
+import { requireDone } from "../lib/forms.js";
 import { live } from "../lib/live.js";
 import { badge, button, card, codeBlock, dialog, empty, field, heading, input, json, select, table } from "../lib/widgets.js";
 import { ask, askToDelete, attempt, showJson, tell } from "./dialogs.js";
@@ -42,16 +43,24 @@ const names = (text) => text.split("\n").filter(Boolean);
 const askToUpgrade = (what, address, refresh) => ask(`Upgrade ${what}?`, "Upgrade", [
   h("p", "A running or failed run moves to the version in use if that asks for all the steps that the run has begun."),
   field("Move even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
-], async ({ force }) => {
-  const request = { ...address, force: Boolean(force), limit: 25, cursor: "" };
-  const left = [];
+], ({ force }) => changeRuns("Upgrade", { ...address, force: Boolean(force) }, refresh));
+
+/**
+ * Calls an endpoint for each page of runs, and reports those that it has left as they were.
+ * @param {string} endpoint @param {object} request @param {() => void} refresh
+ */
+async function changeRuns(endpoint, request, refresh) {
+  const results = [];
+  let cursor = "";
   do {
-    const { runs, cursor } = await call("workflow/Upgrade", request).finally(refresh);
-    for (const { id, error } of runs) if (error) left.push(`${id}: ${error}`);
-    request.cursor = cursor;
-  } while (request.cursor);
-  if (left.length) tell("These runs have not moved", h("div.wide", codeBlock(left.join("\n"))));
-});
+    const page = await call(`workflow/${endpoint}`, { ...request, limit: 25, cursor }).finally(refresh);
+    const again = endpoint === "RetryAll" ? "It has failed again." : undefined;
+    for (const { id, status, error } of page.runs) results.push({ item: id, problem: error || (status === "failed" ? again : undefined) });
+    ({ cursor } = page);
+  } while (cursor);
+  if (results.length === 0 && endpoint === "RetryAll") throw new Error("There is no such failed run, so nothing was retried.");
+  requireDone(results);
+}
 
 /** @param {Context} context */
 export function workflows({ signal, path: [name, id] }) {
@@ -133,12 +142,7 @@ function oneWorkflow(signal, name) {
     h("p", "A run stays failed if one of its steps could take effect twice."),
     versionField("Retry only the runs that failed with this version. Leave it empty for all."),
     upgradeField(),
-  ], async ({ version, upgrade }) => {
-    const request = { name, version: Number(version), upgrade: Boolean(upgrade), limit: 25, cursor: "" };
-    do {
-      request.cursor = (await call("workflow/RetryAll", request).finally(runs.refresh)).cursor;
-    } while (request.cursor);
-  });
+  ], ({ version, upgrade }) => changeRuns("RetryAll", { name, version: Number(version), upgrade: Boolean(upgrade) }, runs.refresh));
   return [
     itemHeading("workflows", "Workflows", name, button("Delete workflow", remove), button("Roll back", rollBack), button("Code", attempt(showSource))),
     card("Runs", runs, [button("Upgrade runs", upgradeAll), button("Retry failed runs", retryAll)]),
@@ -159,7 +163,7 @@ const RUN_COLUMNS = [
     : statusBadge(run.cancelling ? "cancelling" : run.status)],
   ["Started", (run) => [moment(run.created), run.parent && h("div", "by ", runLink(run.parent))]],
   ["Updated", (run) => moment(run.updated)],
-  ["Kept until", (run) => (run.status === "failed" && !run.expires ? "It is resolved" : moment(run.expires))],
+  ["Kept until", (run) => (run.status === "failed" && !run.expires ? "You retry or cancel it" : moment(run.expires))],
   ["Unused signals", (run) => cell(run.signals.join(", ") || undefined)],
   ["Version", (run) => cell(run.version || undefined), "number"],
   ["Restarts", (run) => count(run.restarts ?? 0), "number"],
@@ -168,7 +172,7 @@ const RUN_COLUMNS = [
 /** @type {Column[]} */
 const STEP_COLUMNS = [
   ["Step", (step) => [h("div", cell(step.name)), step.kind !== "step" && h("small", step.child ? runLink(step.child) : step.kind)]],
-  ["Status", (step) => [h("div", statusBadge(step.status)), step.error && firstLine(step.error)], "wrap"],
+  ["Status", (step) => [h("div", statusBadge(step.status)), step.error && firstLine(step.status === "completed" ? `An earlier attempt failed: ${step.error}` : step.error)], "wrap"],
   ["Attempts", (step) => (step.kind === "step" ? count(step.attempts) : cell(undefined)), "number"],
   ["Result", (step) => cell(step.result ?? undefined)],
   ["Started", (step) => moment(step.started)],

@@ -1,7 +1,8 @@
 // Try an endpoint: the request, the response, and the same call as code.
 
 import { fill, h, prose } from "../lib/dom.js";
-import { button, card, choice, dialog, field, form, notice, select } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { button, card, choice, dialog, field, notice, select } from "../lib/widgets.js";
 import { signInDialog } from "../pages/sign-in.js";
 import { formEditor, jsonEditor } from "./form.js";
 import { meaning } from "./reference.js";
@@ -38,7 +39,8 @@ export function explorer(context, service, endpoint) {
     if (!context.caller) return signInDialog();
     const request = read();
     if (request && endpoint.destructive) confirmSend(context, service, endpoint, request, () => void response.send(request));
-    else if (request) response.send(request);
+    else if (request && isStream(endpoint)) void response.send(request);
+    else if (request) return response.send(request);
   }
 
   const modes = choice("Edit as", ["Form", "JSON"], mode, (chosen) => {
@@ -67,7 +69,7 @@ export function explorer(context, service, endpoint) {
   request.onkeydown = (event) => {
     if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
-    submit();
+    if (!event.repeat) request.requestSubmit();
   };
   return h("div.columns", card("Request", request, modes), h("div.stack", response.element, code.element));
 }

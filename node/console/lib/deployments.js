@@ -4,7 +4,8 @@ import { call } from "./api.js";
 import { fill, h, href } from "./dom.js";
 import { bytes, moment } from "./format.js";
 import { live, paged } from "./live.js";
-import { badge, button, card, choice, codeBlock, dialog, empty, field, form, notice, table } from "./widgets.js";
+import { form, saveUnlessChanged } from "./forms.js";
+import { badge, button, card, choice, codeBlock, dialog, empty, failure, field, notice, table } from "./widgets.js";
 
 /**
  * @typedef {object} Deployment A function or an app.
@@ -120,18 +121,18 @@ export function deleteButton(kind, name) {
 /**
  * A form that shows the result or the error of `submit` below its button, and keeps what was typed.
  * @param {string} action
- * @param {(values: Values) => Promise<unknown>} submit
+ * @param {(values: Values, changed: Values) => Promise<unknown>} submit
  * @param {unknown[]} fields
  */
 export function actionForm(action, submit, ...fields) {
   const [result, confirm] = [h("div", { "aria-live": "polite" }), h("button.primary", action)];
-  const send = async (/** @type {Values} */ values) => {
+  /** @type {(values: Values, changed: Values) => Promise<boolean>} */
+  const send = async (values, changed) => {
     confirm.disabled = true;
-    fill(result, await submit(values).catch((error) => {
-      const advice = error.body?.outcome === "unknown" && "The call may still have taken effect. You can send it again unchanged.";
-      return notice("bad", error.message, [error.body?.hint, advice].filter(Boolean).join(" "));
-    }));
+    const [done] = await Promise.allSettled([submit(values, changed)]);
+    fill(result, done.status === "fulfilled" ? done.value : failure(done.reason));
     confirm.disabled = false;
+    return done.status === "fulfilled";
   };
   return form("stack.deployment", send, fields, h("div.row", confirm), result);
 }
@@ -156,17 +157,45 @@ export function settingsFields(old) {
 /**
  * Converts the values of `settingsFields` to the fields of a request.
  * @param {Values} values
- * @param {{ env_vars: Record<string, string> }} [old] What the form first showed or last sent. No other variable is removed.
  */
-export function settingsOf({ env, scopes }, old) {
-  const removed = Object.entries(old?.env_vars ?? {}).filter(([, value]) => isOneLine(value)).map(([name]) => [name, ""]);
+export function settingsOf({ env = "", scopes = "" }) {
   const typed = env.split(/\r?\n/).filter((line) => line.trim()).map((line, index) => {
     const at = line.indexOf("=");
     if (at < 0) throw new Error(`Variable ${index + 1} of the environment is not NAME=value.`);
     return [line.slice(0, at).trim(), line.slice(at + 1)];
   });
   const named = scopes.split(/[\s,]+/).filter(Boolean);
-  return { env_vars: Object.fromEntries([...removed, ...typed]), scopes: named.length > 0 ? named : ["none"] };
+  return { env_vars: Object.fromEntries(typed), scopes: named.length > 0 ? named : ["none"] };
+}
+
+/**
+ * Returns a function that deploys what the user has changed in a form, unless somebody else has changed the same since.
+ * @param {Deployment} stored What the form shows.
+ * @param {() => Promise<Deployment>} read
+ * @param {(request: object) => Promise<unknown>} update
+ * @returns {(changed: Values, code: object) => Promise<void>} `code` has the fields of the request that replace the code.
+ */
+export function updater(stored, read, update) {
+  let shown = stored;
+  return async (changed, code) => {
+    const typed = settingsOf(changed);
+    const removed = Object.entries(shown.env_vars).filter(([name, value]) => isOneLine(value) && !Object.hasOwn(typed.env_vars, name));
+    const variables = [...removed.map(([name]) => [name, ""]), ...Object.entries(typed.env_vars).filter(([name, value]) => value !== shown.env_vars[name])];
+    const env_vars = Object.fromEntries("env" in changed ? variables : []);
+    const settings = { ...code, ...("scopes" in changed && { scopes: typed.scopes }) };
+    await saveUnlessChanged(shown, {
+      write: ({ version }) => update({ ...settings, env_vars, if_version: version }),
+      read,
+      changedParts: (item) => [
+        Object.keys(settings).map((name) => Reflect.get(item, name)),
+        Object.keys(env_vars).map((name) => item.env_vars[name]),
+      ],
+    });
+    const kept = Object.entries({ ...shown.env_vars, ...env_vars }).filter(([, value]) => value);
+    // The form still lacks what others have changed, so its version stays that of the rest of its values.
+    shown = { ...shown, ...settings, env_vars: Object.fromEntries(kept) };
+    if (shown.scopes[0] === "none") shown.scopes = [];
+  };
 }
 
 /** Shows the current page again, with what is stored now. */

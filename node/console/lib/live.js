@@ -40,7 +40,12 @@ export function live(page, everyMs, render) {
 
   document.addEventListener("visibilitychange", refresh, { signal: page });
   refresh();
-  return Object.assign(element, { refresh });
+  /** Removes the content, which would otherwise stay after a failure. */
+  const forget = () => {
+    shownAt = undefined;
+    patch(content);
+  };
+  return Object.assign(element, { refresh, forget });
 }
 
 /** A live list of an endpoint that answers with a `cursor`, and the buttons to turn its pages. */

@@ -2,6 +2,7 @@
 
 import { fill, h, prose, uniqueId } from "./dom.js";
 import { capital } from "./format.js";
+import { form } from "./forms.js";
 
 export const badge = (text, tone = "") => h(`span.badge.${tone}`, text);
 export const empty = (text) => h("p.empty", typeof text === "string" ? prose(text) : text);
@@ -51,15 +52,6 @@ export function select(options, { value, ...attributes } = {}) {
   return h("select", attributes, options.map(([own, label]) => h("option", { value: own, selected: own === value }, label)));
 }
 
-/** A form that is handled here and never sent by the browser. */
-export function form(style, submit, ...children) {
-  const onsubmit = (event) => {
-    event.preventDefault();
-    submit(Object.fromEntries(new FormData(event.target)));
-  };
-  return h(`form.${style}`, { onsubmit }, children);
-}
-
 /** One choice of a few, side by side. They are radio buttons, so the arrow keys work. */
 export function choice(label, options, chosen, onchange) {
   const name = uniqueId();
@@ -96,21 +88,34 @@ export function copyButton(source) {
   return copy;
 }
 
-/** A modal dialog. `submit(values)` closes it by resolving; what it throws is shown. Without `submit` it only informs. */
+const PROBLEMS_SHOWN_MAX = 100;
+
+/** Shows why a form's action has failed, with each item that was not done. */
+export function failure({ message, body, left = [] }) {
+  const advice = body?.outcome === "unknown" && "The change may still have taken effect. You can send it again unchanged.";
+  const columns = [["Item", (row) => row.item, "wrap"], ["Why it was not done", (row) => row.problem, "wrap"]];
+  return [
+    notice("bad", message, [body?.hint, advice].filter(Boolean).join(" ")),
+    left.length > 0 && table({ label: "What was not done", rows: left.slice(0, PROBLEMS_SHOWN_MAX), columns }),
+    left.length > PROBLEMS_SHOWN_MAX && h("small", `These are the first ${PROBLEMS_SHOWN_MAX}.`),
+  ];
+}
+
+/** A modal dialog. `submit(values, changed)` closes it by resolving; what it throws is shown. Without `submit` it only informs. */
 export function dialog({ title, content, action, danger, submit }) {
   const [problem, id] = [h("div"), uniqueId()];
   const confirm = submit && h(`button.primary.${danger ? "danger" : ""}`, action);
-  const send = async (values) => {
+  const send = async (values, changed) => {
     confirm.disabled = true;
     try {
-      await submit(values);
+      await submit(values, changed);
       element.close();
     } catch (error) {
-      const advice = error.body?.outcome === "unknown" && "The change may still have taken effect. You can send it again unchanged.";
-      fill(problem, notice("bad", error.message, [error.body?.hint, advice].filter(Boolean).join(" ")));
+      fill(problem, failure(error));
       confirm.disabled = false;
       confirm.focus();
     }
+    return false;
   };
   const buttons = h("div.row.end", button(submit ? "Cancel" : "Done", () => element.close()), confirm);
   const body = form("stack", send, h("h2", { id }, title), content, problem, buttons);

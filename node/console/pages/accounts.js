@@ -2,7 +2,7 @@
 
 import { chosenAccount, leaveAccount, switchAccount } from "../lib/account.js";
 import { call } from "../lib/api.js";
-import { h, href } from "../lib/dom.js";
+import { fill, h, href } from "../lib/dom.js";
 import { bytes, count, moment, plural, sum } from "../lib/format.js";
 import { live, paged } from "../lib/live.js";
 import { badge, button, card, dialog, field, heading, input, select, table } from "../lib/widgets.js";
@@ -10,8 +10,11 @@ import { tokenCard } from "./tokens.js";
 
 const state = (row) => {
   if (row.deleted) return badge("partly erased; delete it again", "warn");
-  return row.suspended ? badge("suspended", "warn") : badge("active", "good");
+  if (row.suspended) return badge("suspended", "warn");
+  const isFull = row.quotas.some((quota) => Number(quota.bytes) > 0 && usedBytes(row, quota) >= Number(quota.bytes));
+  return isFull ? badge("over its storage quota", "warn") : badge("active", "good");
 };
+const usedBytes = ({ stored }, { service }) => sum(stored.filter((part) => !service || part.service === service), "bytes");
 
 export function accounts(context) {
   if (context.path[0]) return accountPage(context, context.path[0]);
@@ -40,9 +43,9 @@ function create() {
 
 function accountPage({ signal, catalogue }, account) {
   const update = (change) => call("account/Update", { account, ...change }).then(view.refresh);
-  const edit = (quota) => editQuota(catalogue, quota, update);
   const view = live(signal, 5000, async (signal) => {
     const row = await call("account/Read", { account }, signal);
+    const edit = (service) => editQuota(catalogue, row.quotas, service, update);
     const action = row.suspended ? "Resume" : "Suspend";
     const toggle = () => dialog({
       title: `${action} ${account}?`, action,
@@ -51,7 +54,7 @@ function accountPage({ signal, catalogue }, account) {
     });
     return [
       h("div.card.padded.row", state(row), h("p.grow", row.description), button(action, toggle), button("Delete", () => erase(account))),
-      card("Quotas", quotas(row, edit), button("Set a quota", () => edit({}))),
+      card("Quotas", quotas(row, edit), button("Set a quota", () => edit())),
     ];
   });
   const enter = () => dialog({
@@ -65,30 +68,34 @@ function accountPage({ signal, catalogue }, account) {
 
 function quotas({ quotas: rows, stored }, edit) {
   const limit = (value) => (Number(value) ? count(value) : "–");
-  const used = ({ service }) => sum(stored.filter((part) => !service || part.service === service), "bytes");
   return table({
     label: "Quotas", rows, key: (row) => row.service, none: "This account has no limits.",
     columns: [
       ["Service", (row) => row.service || "All services"],
       ["Calls/s", (row) => limit(row.calls_per_second), "number"],
       ["Concurrent calls", (row) => limit(row.in_flight), "number"],
-      ["Storage", (row) => (Number(row.bytes) ? `${bytes(used(row))} of ${bytes(row.bytes)}` : "–"), "number"],
-      ["Actions", (row) => button("Edit", () => edit(row)), "actions"],
+      ["Storage", (row) => (Number(row.bytes) ? `${bytes(usedBytes({ stored }, row))} of ${bytes(row.bytes)}` : "–"), "number"],
+      ["Actions", (row) => button("Edit", () => edit(row.service)), "actions"],
     ],
   });
 }
 
-function editQuota(catalogue, quota, update) {
-  const names = "service" in quota ? [quota.service] : ["", ...catalogue.services.map(({ name }) => name)];
-  const limit = (label, name) => field(label, input({ name, type: "number", min: 0, required: true, value: quota[name] ?? 0 }));
+/** Without `service`, the user chooses one, and the form then shows its stored limits. */
+function editQuota(catalogue, stored, service, update) {
+  const names = service === undefined ? ["", ...catalogue.services.map(({ name }) => name)] : [service];
+  const limits = h("div.stack");
+  const show = (service) => {
+    const quota = stored.find((one) => one.service === service) ?? {};
+    const limit = (label, name) => field(label, input({ name, type: "number", min: 0, required: true, value: quota[name] ?? 0 }));
+    fill(limits, limit("Calls per second", "calls_per_second"), limit("Concurrent calls per node", "in_flight"), limit("Bytes stored", "bytes"));
+  };
+  show(names[0]);
   dialog({
     title: "Set a quota", action: "Save",
     content: [
-      h("p.muted", "This replaces the current quota for the service. 0 means no limit."),
-      field("Service", select(names.map((name) => [name, name || "All services"]), { name: "service" })),
-      limit("Calls per second", "calls_per_second"),
-      limit("Concurrent calls per node", "in_flight"),
-      limit("Bytes stored", "bytes"),
+      h("p.muted", "0 means no limit."),
+      field("Service", select(names.map((name) => [name, name || "All services"]), { name: "service", onchange: ({ target }) => show(target.value) })),
+      limits,
     ],
     submit: (values) => update({ quotas: [values] }),
   });

@@ -1,7 +1,7 @@
 // Lists, edits and deploys the account's apps.
 
 import { call, randomHex } from "../lib/api.js";
-import { actionForm, deleteButton, editor, list, logs, settingsFields, settingsOf, state, versions } from "../lib/deployments.js";
+import { actionForm, deleteButton, editor, list, logs, settingsFields, settingsOf, state, updater, versions } from "../lib/deployments.js";
 import { h, href } from "../lib/dom.js";
 import { card, field, heading, input } from "../lib/widgets.js";
 
@@ -46,12 +46,12 @@ async function one(signal, name) {
   const read = async (signal, endpoint = "Status") => (await call(`app/${endpoint}`, { name }, signal)).service;
   const [stored, archive] = [await read(signal, "Get"), archiveInput()];
   const status = state(signal, read);
-  let shown = { env_vars: stored.env_vars };
-  const update = async (/** @type {Values} */ values) => {
-    const [settings, uploaded] = [settingsOf(values, shown), await upload(name, archive)];
-    const { repo, branch, path, source } = values;
-    await call("app/Update", { name, ...settings, ...(uploaded ? { upload: uploaded } : { repo, branch, source, path: repo && (path || ".") }) });
-    shown = settings;
+  const deploy = updater(stored, () => read(signal, "Get"), (request) => call("app/Update", { name, ...request }));
+  /** @type {(values: Values, changed: Values) => Promise<void>} */
+  const update = async (_, changed) => {
+    const uploaded = await upload(name, archive);
+    const code = Object.entries(changed).filter(([field]) => ["repo", "branch", "path", "source"].includes(field));
+    await deploy(changed, uploaded ? { upload: uploaded } : Object.fromEntries(code.map(([field, value]) => [field, field === "path" ? value || "." : value])));
     archive.value = "";
     status.refresh();
     scrollTo(0, 0);

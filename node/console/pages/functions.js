@@ -1,7 +1,7 @@
 // Lists, edits, deploys and calls the account's functions.
 
 import { call, parseExact, send } from "../lib/api.js";
-import { actionForm, deleteButton, editor, list, logs, settingsFields, settingsOf, state, versions } from "../lib/deployments.js";
+import { actionForm, deleteButton, editor, list, logs, settingsFields, settingsOf, state, updater, versions } from "../lib/deployments.js";
 import { h, href } from "../lib/dom.js";
 import { card, codeBlock, field, heading, input, json, notice, select } from "../lib/widgets.js";
 
@@ -46,14 +46,13 @@ function all(signal) {
 async function one(signal, name) {
   /** @type {(signal: AbortSignal) => Promise<Deployment>} */
   const read = async (signal) => (await call("function/Describe", { name }, signal)).function;
-  let stored = await read(signal);
-  let shown = { env_vars: stored.env_vars };
-  const update = async (/** @type {Values} */ values) => {
-    const settings = settingsOf(values, shown);
-    await slowCall("function/Update", { name, source: values.source, ...settings });
-    shown = settings;
-    stored = await read(signal);
-    return notice("good", stored.status === "Deployed" ? `Version ${stored.version} is deployed.` : "The deployment has started.", "");
+  const stored = await read(signal);
+  const deploy = updater(stored, () => read(signal), (request) => slowCall("function/Update", { name, ...request }));
+  /** @type {(values: Values, changed: Values) => Promise<unknown>} */
+  const update = async (_, changed) => {
+    await deploy(changed, "source" in changed ? { source: changed.source } : {});
+    const { status, version } = await read(signal);
+    return notice("good", status === "Deployed" ? `Version ${version} is deployed.` : "The deployment has started.", "");
   };
   const invoke = async (/** @type {Values} */ { request }) =>
     codeBlock(json((await slowCall("function/Call", { name, request: parseExact(request.trim() || "{}") })).response));

@@ -4,7 +4,8 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { clock, nodeName } from "../lib/format.js";
 import { live } from "../lib/live.js";
-import { badge, form, heading, input, select, table } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { badge, heading, input, select, table } from "../lib/widgets.js";
 import { incomplete } from "./traces.js";
 
 const LINES_MAX = 200;

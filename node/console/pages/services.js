@@ -6,7 +6,8 @@ import { isStream } from "../explorer/snippets.js";
 import { get } from "../lib/api.js";
 import { fill, h, href, prose } from "../lib/dom.js";
 import { bytes, capital, plural } from "../lib/format.js";
-import { badge, choice, empty, form, heading, input, notice, select } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { badge, choice, empty, heading, input, notice, select } from "../lib/widgets.js";
 
 const KINDS = { command: ["writes", "warn"], query: ["reads", "good"], gather: ["lists", "good"], stream: ["streams", "info"] };
 

@@ -34,7 +34,7 @@ export function settings({ signal }) {
     /** @type {{ settings: Setting[] }} */
     const { settings: all } = await call("_/Settings", {}, signal);
     const wanted = search.value.trim().toLowerCase();
-    const matching = all.filter((row) => row.key.includes(wanted) || row.services.includes(wanted));
+    const matching = all.filter((row) => `${row.key} ${row.description}`.toLowerCase().includes(wanted) || row.services.includes(wanted));
     const rows = [...matching.filter((row) => row.is_set), ...matching.filter((row) => !row.is_set)];
     return table({ label: "Settings", rows, columns, key: (/** @type {Setting} */ row) => row.key, none: "No setting matches." });
   });
@@ -77,7 +77,7 @@ function control({ choices, kind, secret, value }) {
   const attributes = { name: "value", required: true };
   if (choices.length > 0) return select(choices.map((choice) => [choice, choice]), { ...attributes, value });
   // Certificates and private keys have several lines, which a one-line field would join.
-  if (kind === "text") return h("textarea", { ...attributes, rows: 3, spellcheck: "false", autocomplete: "off" }, value ?? "");
+  if (kind === "text") return h(secret ? "textarea.secret" : "textarea", { ...attributes, rows: 3, spellcheck: "false", autocomplete: "off" }, value ?? "");
   return input({ ...attributes, type: secret ? "password" : "text", value: value ?? "" });
 }
 

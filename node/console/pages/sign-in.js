@@ -2,7 +2,8 @@
 
 import { send, session } from "../lib/api.js";
 import { fill, h, href } from "../lib/dom.js";
-import { dialog, field, form, heading, input, notice } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { dialog, field, heading, input, notice } from "../lib/widgets.js";
 
 export function signIn(reason) {
   const problem = h("div", reason && notice("warn", reason));

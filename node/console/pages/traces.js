@@ -5,7 +5,8 @@ import { h, href } from "../lib/dom.js";
 import { micros, moment, nodeName, plural } from "../lib/format.js";
 import { live } from "../lib/live.js";
 import { indented, nested, timeline } from "../lib/spans.js";
-import { badge, card, choice, form, heading, input, notice, table } from "../lib/widgets.js";
+import { form } from "../lib/forms.js";
+import { badge, card, choice, heading, input, notice, table } from "../lib/widgets.js";
 
 export function traces({ signal, path: [id] }) {
   const box = input({ name: "id", "aria-label": "Trace id", placeholder: "Trace id", required: true, pattern: "[0-9a-fA-F]{32}", title: "32 hex digits" });
