@@ -2,10 +2,12 @@
 
 import { nodeError } from "./transport.js";
 
-/** @typedef {() => Promise<string | null | undefined>} FetchToken */
+/** @typedef {() => Promise<Response | string | null>} FetchToken */
 
 /** Returns the part of an access token that names its account and its user. @param {string | undefined} token */
 const holderOf = (token) => token?.split(".")[0];
+
+const signedOut = () => nodeError({ detail: "the user of this page is signed out", code: 401, reason: "signed_out", outcome: "not_run", source: "client" });
 
 /** The calls of one user. It has what the transport and the streams use of a `Session`. */
 class BorrowedSession {
@@ -44,18 +46,21 @@ class BorrowedSession {
   }
 
   async #fetch() {
-    const token = (await this.#fetchToken()) || undefined;
-    if (token && !/^cmn_[^_]+_user_[\w.-]+$/.test(token)) throw new Error("the option accessToken has returned something other than an access token");
+    const given = await this.#fetchToken();
+    if (given instanceof Response && !given.ok) throw new Error(`the server answered HTTP ${given.status} instead of an access token`);
+    // An empty text could be the body of an error.
+    const token = (given instanceof Response ? (await given.text()) || null : given) ?? undefined;
+    if (token !== undefined && !/^cmn_[^_]+_user_[\w.-]+$/.test(token)) throw new Error("the option accessToken has returned something other than an access token");
     if (this.accessToken && holderOf(token) !== holderOf(this.accessToken)) {
-      this.#ended.abort(nodeError({ detail: "the user is signed out", code: 401, reason: "signed_out", outcome: "not_run", source: "client" }));
+      this.#ended.abort(signedOut());
       return this.#onOtherUser();
     }
     [this.accessToken, this.#isStale] = [token, false];
   }
 }
 
+/** The page was rendered for one user, so it never goes on as another. */
 export class BorrowedAuth {
-  #fetchToken;
   /** @type {Set<(user: null) => void>} */
   #listeners = new Set();
   /** Only the server knows the user. */
@@ -63,14 +68,10 @@ export class BorrowedAuth {
 
   /** @param {FetchToken} fetchToken */
   constructor(fetchToken) {
-    this.#fetchToken = fetchToken;
-    this.session = this.#begin();
-  }
-
-  /** @returns {BorrowedSession} */
-  #begin() {
-    return new BorrowedSession(this.#fetchToken, () => {
-      this.session = this.#begin();
+    /** @type {BorrowedSession} */
+    this.session = new BorrowedSession(fetchToken, () => {
+      // The hooks drop the records of a session that is replaced.
+      this.session = new BorrowedSession(() => Promise.reject(signedOut()), () => {});
       for (const listener of this.#listeners) queueMicrotask(() => listener(null));
     });
   }

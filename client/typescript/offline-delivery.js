@@ -7,7 +7,7 @@
 
 import { deepEquals } from "@tanstack/db";
 import { uploadFiles } from "./client.js";
-import { expectedVersion, merge, withUploads, withValues } from "./offline-merge.js";
+import { expectedVersion, merge, withUploads, withValues, withoutUnwritten } from "./offline-merge.js";
 import { CommonsError, randomKey } from "./transport.js";
 
 /**
@@ -24,6 +24,8 @@ import { CommonsError, randomKey } from "./transport.js";
 
 /** Request ids and unused uploads last for a day. */
 const REPEATABLE_MS = 23 * 3_600_000;
+/** An edit that would wait longer for a rate limit is refused, so that it holds up no other. */
+const LIMIT_WAIT_MS_MAX = 60_000;
 /** A later try may succeed after these refusals. */
 const WAITING_REASONS = ["restoring", "migrating", "in_flight", "account_suspended", "storage_quota", "second_factor_required"];
 
@@ -31,7 +33,10 @@ const WAITING_REASONS = ["restoring", "migrating", "in_flight", "account_suspend
 const isExpired = ({ at }) => Math.abs(Date.now() - at) > REPEATABLE_MS;
 
 /** @param {CommonsError} error */
-const mayPassLater = ({ code, reason }) => ([0, 401, 408, 429].includes(code) && reason !== "full") || code >= 500 || WAITING_REASONS.includes(reason);
+function mayPassLater({ code, reason, retryAfterMs }) {
+  if (code === 429) return reason !== "full" && retryAfterMs <= LIMIT_WAIT_MS_MAX;
+  return [0, 401, 408].includes(code) || code >= 500 || WAITING_REASONS.includes(reason);
+}
 
 /** @type {(from: number | undefined, version: number) => Step} */
 const sent = (from, version) => ({ state: "sent", attempt: undefined, blobs: {}, result: { at: Date.now(), from, version } });
@@ -53,7 +58,8 @@ const optionsOf = ({ session, signal }, { release }) => ({ session, signal, rele
 export async function advance(sender, write) {
   try {
     if (write.attempt) return await (isExpired(write.attempt) ? settle : send)(sender, write, write.attempt);
-    const id = Object.keys(write.blobs).find((id) => !write.uploads[id]?.file || isExpired(write.uploads[id]));
+    const used = Object.values(write.changes).flat().map((file) => file?.id);
+    const id = Object.keys(write.blobs).filter((id) => used.includes(id)).find((id) => !write.uploads[id]?.file || isExpired(write.uploads[id]));
     return id ? await upload(sender, write, id) : plan(sender, write, await read(sender, write));
   } catch (error) {
     sender.signal.throwIfAborted();
@@ -95,7 +101,7 @@ async function upload(sender, write, id) {
 
 /** @param {Sender} sender @param {Write} queued @param {Versioned | undefined} current @returns {Step} */
 function plan({ ofRecord }, queued, current) {
-  const write = withUploads(queued, ofRecord);
+  const write = withUploads(withoutUnwritten(queued, ofRecord), ofRecord);
   const { op, table, id } = write;
   /** @type {(endpoint: string, request: object) => Step} */
   const attempt = (endpoint, request) => ({ attempt: { key: randomKey(), at: Date.now(), from: current?.version ?? 0, endpoint, request: { table, id, ...request } } });
@@ -103,7 +109,6 @@ function plan({ ofRecord }, queued, current) {
   const expected = expectedVersion(write, ofRecord);
   if (!current) {
     if (op === "create") return attempt("Create", { record: withValues({}, write.changes) });
-    if (op === "delete") return sent(undefined, expected + 1);
     return conflict("the record has been deleted, or may no longer be read");
   }
   if (op === "create") return conflict("a record with this id exists");
@@ -113,9 +118,10 @@ function plan({ ofRecord }, queued, current) {
   }
   const { values, conflicts } = merge(write, current.record);
   if (conflicts.length && !isUntouched) return conflict(`somebody has changed ${conflicts.join(", ")} meanwhile`);
-  if (!Object.keys(values).length) return sent(undefined, current.version);
+  const unwritten = Object.keys(write.changes).filter((name) => !Object.hasOwn(values, name));
+  if (!Object.keys(values).length) return { ...sent(undefined, current.version), unwritten };
   const unset = Object.keys(values).filter((name) => values[name] === undefined);
-  return attempt("Update", { record: withValues({}, values), unset, if_version: current.version });
+  return { ...attempt("Update", { record: withValues({}, values), unset, if_version: current.version }), unwritten };
 }
 
 /** @param {Sender} sender @param {Write} write @param {Attempt} attempt @returns {Promise<Step>} */

@@ -125,13 +125,27 @@ export class Queue {
     }
   }
 
+  /**
+   * An edit of a record whose creation was refused becomes part of that creation, which is then tried again. Any record that has its id is somebody else's.
+   * @param {Write} edit @param {Write[]} ofRecord
+   */
+  async #joinRefusedCreation(edit, ofRecord) {
+    const creation = ofRecord.find(({ op, state, refusal, number }) => op === "create" && state === "refused" && refusal?.error.outcome === "not_run" && number < edit.number);
+    if (!creation || edit.op === "create" || edit.seen !== 0) return false;
+    const joined = { changes: { ...creation.changes, ...edit.changes }, blobs: { ...creation.blobs, ...edit.blobs } };
+    await this.change([creation.number, edit.number], (stored) => (stored.op === "create" && edit.op === "update" ? { ...stored, ...joined, state: "waiting" } : undefined));
+    return true;
+  }
+
   async #sendAll() {
     // The messages of the tab that had the lock may not have arrived yet.
     await this.reload();
     for (let write = this.#next(); write; write = this.#next()) {
       this.signal.throwIfAborted();
       const { table, id } = write;
-      const step = await advance({ ...this.#sender, ofRecord: this.all.filter((one) => one.table === table && one.id === id) }, write);
+      const ofRecord = this.all.filter((one) => one.table === table && one.id === id);
+      if (await this.#joinRefusedCreation(write, ofRecord)) continue;
+      const step = await advance({ ...this.#sender, ofRecord }, write);
       await this.change([write.number], (stored) => ({ ...stored, ...step }));
     }
     // A refused write may be tried again, and then needs the earlier writes of its record.

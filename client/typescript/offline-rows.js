@@ -97,7 +97,7 @@ export class Rows {
   #show(ids) {
     if (!ids.length) return;
     const { begin, write, commit } = this.#sync;
-    const watch = { collection: this.#source.collection, version: this.#position.version };
+    const watch = { collection: this.#source.collection, version: this.#position.version, release: this.#source.release };
     /** @type {Map<string, Write[]>} */
     const writes = new Map();
     for (const one of this.#writes()) writes.get(one.id)?.push(one) ?? writes.set(one.id, [one]);

@@ -22,6 +22,7 @@
  * @property {string} id
  * @property {Fields} base The record as its author saw it.
  * @property {number} seen The version of `base`, or 0 if the record had not been stored yet.
+ * @property {string[]} [unwritten] The fields that had their new values already.
  * @property {Fields} changes The new values. A field that is removed is `undefined`.
  * @property {string} release The release of the page, or an empty string.
  * @property {Record<string, Blob>} blobs The content of each new file, by the id that stands for it.
@@ -132,12 +133,14 @@ export class OfflineStorage {
   /**
    * Deletes the rows and the sent writes of an account's users. Their unsent writes stay until they sign in again.
    * @param {string} account @param {string | undefined} spared The owner who is signed in.
+   * @param {string} release That owner loses only the rows of other releases.
    */
-  forgetUsers(account, spared) {
+  forgetUsers(account, spared, release) {
     const isForgotten = (/** @type {string} */ owner) => owner.startsWith(`${account}/`) && owner !== spared;
     return this.#transact(["positions", "rows", "writes"], "readwrite", async (positions, rows, writes) => {
-      for (const [owner] of /** @type {[string, string][]} */ (await resultOf(positions.getAllKeys()))) {
-        if (isForgotten(owner)) for (const store of [positions, rows]) store.delete(under(owner));
+      for (const [owner, collection] of /** @type {[string, string][]} */ (await resultOf(positions.getAllKeys()))) {
+        const isOutdated = owner === spared && !collection.startsWith(`${release} `);
+        if (isForgotten(owner) || isOutdated) for (const store of [positions, rows]) store.delete(under(owner, collection));
       }
       for (const { owner, state, number } of await resultOf(writes.getAll())) {
         if (isForgotten(owner) && state === "sent") writes.delete(number);

@@ -12,7 +12,7 @@ import { CommonsError, nodeError } from "./transport.js";
  * @import { SignedIn } from "./auth.js"
  * @import { Cookie, RequestOptions, Settings } from "./ssr.js"
  * @import { CallOptions, Transport } from "./transport.js"
- * @typedef {{ session_id: string, access_token: string, renew_at: string, issuer: string }} CookieSession
+ * @typedef {{ session_id: string, access_token: string, renew_at: string, issued_at: string, issuer: string }} CookieSession
  */
 
 /** The share of an access token's lifetime after which it is renewed. */
@@ -117,8 +117,8 @@ class CookieAuth {
     this.#transport = transport;
     this.#cookies = cookies;
     this.#issuer = String(transport.token).slice(-8);
-    const [, session_id, access_token, renew_at, issuer] = /^([\w.-]+)~(cmn_[^_~]+_user_[\w.-]+)~(\d+)~(\w+)$/.exec(cookies.get("session") ?? "") ?? [];
-    if (session_id) this.#stored = { session_id, access_token, renew_at, issuer };
+    const [, session_id, access_token, renew_at, issued_at, issuer] = /^([\w.-]+)~(cmn_[^_~]+_user_[\w.-]+)~(\d+)~(\d+)~(\w+)$/.exec(cookies.get("session") ?? "") ?? [];
+    if (session_id) this.#stored = { session_id, access_token, renew_at, issued_at, issuer };
   }
 
   get caller() {
@@ -145,6 +145,8 @@ class CookieAuth {
   #renew() {
     const stored = this.#stored;
     if (!stored || performance.now() - this.#began > RENEWABLE_MS) return Promise.resolve();
+    // Responses with other successors of the previous id may still be on their way to the browser.
+    if (Date.now() < Math.min(Number(stored.renew_at), Number(stored.issued_at) + 2 * RENEWABLE_MS)) return this.#renewal ?? Promise.resolve();
     return (this.#renewal ??= this.#transport.write("/v1/user/Refresh", { session_id: stored.session_id }).then(
       (reply) => void (this.#stored === stored && this.#save(reply)),
       (error) => {
@@ -158,7 +160,7 @@ class CookieAuth {
   /** @param {SignedIn | undefined} reply */
   #save(reply) {
     const renew_at = String(Math.round(Date.now() + Math.max(RENEWABLE_MS, (Number(reply?.expires) * 1000 - Date.now()) * RENEW_AFTER)));
-    this.#stored = reply && { session_id: reply.session_id, access_token: reply.access_token, renew_at, issuer: this.#issuer };
+    this.#stored = reply && { session_id: reply.session_id, access_token: reply.access_token, renew_at, issued_at: String(Date.now()), issuer: this.#issuer };
     this.#renewal = Promise.resolve();
     this.#cookies.set("session", Object.values(this.#stored ?? {}).join("~"), SESSION_SECS);
   }
@@ -174,8 +176,10 @@ class CookieAuth {
     try {
       return (await this.#transport.read("/v1/user/Read", {}, { ...options, ...this.caller })).account;
     } catch (error) {
-      if (error instanceof CommonsError && error.code === 401 && !this.#stored) return null;
-      throw error;
+      // A token that has only expired may belong to a session that could not be renewed just now.
+      if (!(error instanceof CommonsError) || error.code !== 401 || (this.#stored && error.reason === "access_token_expired")) throw error;
+      this.#stored = undefined;
+      return null;
     }
   }
 

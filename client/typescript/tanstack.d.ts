@@ -24,8 +24,11 @@ export interface Refusal {
   readonly current: Fields | null;
   /** Gives the edit up. */
   discard(): Promise<void>;
-  /** Sends the edit again. It replaces the values of `current`, but none that were written after those. */
-  retry(): Promise<void>;
+  /**
+   * Sends the edit again, with `values` in place of its own for those fields. It replaces the values of `current`, but none that
+   * were written after those. After `outdated_release`, pass the values in their converted form.
+   */
+  retry(values?: Fields): Promise<void>;
 }
 
 export interface OfflineOptions {

@@ -26,10 +26,15 @@ import { anySignal, encode, nodeError, randomKey } from "./transport.js";
 
 /** The properties that TanStack DB and this module add to a row. */
 const ADDED = ["$collectionId", "$hasPendingWrites", "$key", "$origin", "$synced", "_unsent", "_version"];
+/** The id of a file that has not been uploaded begins with this. */
+const UNSENT = "unsent:";
 const OPS = /** @type {const} */ ({ insert: "create", update: "update", delete: "delete" });
 
 /** @type {(row: Fields) => Fields} */
 const ownFields = (row) => Object.fromEntries(Object.entries(row).filter(([name]) => !ADDED.includes(name)));
+
+/** A field that is `undefined` stays, because it is to be removed. @type {(row: Fields) => Fields} */
+const plainFields = (row) => ({ ...ownFields(row), ...toPlainJson(ownFields(row), "the row", { bytes: refuseBytes }) });
 
 /** @type {(code: number, reason: string, detail: string) => Error} */
 const notRun = (code, reason, detail) => nodeError({ detail, code, reason, outcome: "not_run", source: "client" });
@@ -96,7 +101,7 @@ class OfflineStore {
     if (this.#current || this.#closed.signal.aborted) return;
     const account = accountOf(session?.accessToken) ?? this.#queue?.owner.split("/")[0] ?? accountOf(this.#transport.token) ?? "";
     const owner = session && `${account}/${session.stored.user.id}`;
-    this.#storage.forgetUsers(account, owner).catch((error) => this.#report(error));
+    this.#storage.forgetUsers(account, owner, this.#transport.release).catch((error) => this.#report(error));
     if (session && owner) {
       const signal = anySignal(session.signal, this.#closed.signal);
       this.#queue = new Queue(this.#storage, owner, { transport: this.#transport, session, signal });
@@ -139,7 +144,11 @@ class OfflineStore {
       error: nodeError({ ...refusal?.error }),
       current: current?.record ?? null,
       discard: () => resolve(() => undefined),
-      retry: () => resolve((write) => ({ ...write, ...rebased(write), state: "waiting" })),
+      /** Values that this page has chosen have the form of its release. @param {Fields} [values] */
+      retry: async (values) => {
+        const corrected = values && { changes: { ...changes, ...plainFields(values) }, release: this.#transport.release };
+        await resolve((write) => ({ ...write, ...corrected, ...rebased({ ...write, ...corrected }), state: "waiting" }));
+      },
     };
     queueMicrotask(() => queue.signal.aborted || this.#options.onRefused?.(made));
     if (!this.#options.onRefused && !this.#listeners.size) console.warn(`commons: an edit of ${table} was refused, and waits in store.refused: ${made.error.message}`);
@@ -216,17 +225,19 @@ class OfflineStore {
 
   /** @param {Source} source @param {PendingMutation<Fields>} mutation @returns {Omit<Write, "number" | "owner">} */
   #writeOf({ request: { table }, collection, release }, { type, key, original, changes: given }) {
-    const edited = type === "delete" ? {} : ownFields(given);
-    const changes = { ...edited, ...toPlainJson(edited, "the row", { bytes: refuseBytes }) };
+    const changes = type === "delete" ? {} : plainFields(given);
     const files = Object.values(changes).flat().filter(isFile);
-    const blobs = Object.fromEntries(files.flatMap(({ id }) => (this.#attached.has(id) ? [[id, /** @type {Blob} */ (this.#attached.get(id))]] : [])));
     const base = toPlainJson(ownFields(original), "the row");
-    return { state: "waiting", op: OPS[type], table, collection, id: String(key), base, seen: Reflect.get(original, "_version") ?? 0, changes, release, blobs, uploads: {} };
+    const known = Object.values(base).flat().map((file) => file?.id);
+    const added = files.filter(({ id }) => id.startsWith(UNSENT) && !known.includes(id));
+    const blobs = Object.fromEntries(added.map((file) => [file.id, this.blob(file)]).filter(([, blob]) => blob));
+    const { _version: seen = 0 } = /** @type {Fields} */ (original);
+    return { state: "waiting", op: OPS[type], table, collection, id: String(key), base, seen, changes, release, blobs, uploads: {} };
   }
 
   /** @param {Blob} blob */
   attach(blob) {
-    const id = `unsent:${randomKey()}`;
+    const id = UNSENT + randomKey();
     this.#attached.set(id, blob);
     return { id, name: fileName(blob, "file"), type: blob.type, size: blob.size };
   }
@@ -246,7 +257,7 @@ class OfflineStore {
     await queue?.change(unsent.map(({ number }) => number), () => undefined);
     // The session ends on this device at once. Without a connection, the node lets it expire.
     this.#client.auth.signOut().catch(() => {});
-    if (queue) await this.#storage.forgetUsers(queue.owner.split("/")[0], undefined);
+    if (queue) await this.#storage.forgetUsers(queue.owner.split("/")[0], undefined, "");
   }
 
   close() {

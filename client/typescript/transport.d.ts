@@ -20,8 +20,8 @@ export interface Options {
     readonly length?: number;
     key?(index: number): string | null;
   } | null;
-  /** For a page whose server keeps the session: returns an access token from that server, or nothing for a visitor. */
-  accessToken?: () => Promise<string | null | undefined>;
+  /** For a page whose server keeps the session: returns that server's response with an access token, or the token, or `null` for a visitor. */
+  accessToken?: () => Promise<Response | string | null>;
   /** The release of a page, which `commons push` sets. A table that has been converted since refuses its writes. */
   release?: string;
   /** Called for each warning in a reply of `db`, such as one about a misspelt field in a query. Default: `console.warn`, once for each. */

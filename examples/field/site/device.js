@@ -9,6 +9,9 @@ import { $, button, fill, report, span } from "./dom.js";
 
 // `commons push` adds this file to the site.
 const { nodes, ...options } = await (await fetch("/commons.json")).json();
+// The service worker has started this page from the device, and has then found a newer one.
+if (navigator.serviceWorker?.controller) navigator.serviceWorker.addEventListener("controllerchange", () => location.reload());
+
 export const commons = new Commons({ url: nodes, ...options });
 export const store = offline(commons, { onError: report });
 
@@ -23,7 +26,7 @@ store.subscribe(() => {
   fill("#refused", store.refused, ({ write: { record, fields }, error, current, retry, discard }) => {
     const name = String(record.text ?? record.title);
     const text = `${name} was not saved: ${error.message}. Yours: ${describe(record, fields)}. Saved: ${describe(current, fields)}.`;
-    return [span(text), button("Keep mine", name, retry), button("Discard mine", name, discard)];
+    return [span(text), button("Keep mine", name, () => retry()), button("Discard mine", name, discard)];
   });
 });
 

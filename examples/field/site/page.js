@@ -171,10 +171,11 @@ function join({ name, firm }, choice) {
   });
 }
 
-/** The photos wait on the device until there is a connection. */
-function addPhotos() {
-  const added = [...$("[name=photos]").files].map((file) => store.attach(file));
-  return jobs.update(openJob(), (job) => void (job.photos = [...(job.photos ?? []), ...added])).isPersisted.promise;
+/** The photos wait on the device until there is a connection. Each is an edit of its own, so that one that is refused takes no other along. */
+async function addPhotos() {
+  for (const photo of [...$("[name=photos]").files].map((file) => store.attach(file))) {
+    await jobs.update(openJob(), (job) => void (job.photos = [...(job.photos ?? []), photo])).isPersisted.promise;
+  }
 }
 
 async function uploadReport() {

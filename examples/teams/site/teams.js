@@ -54,7 +54,10 @@ function element(tag, properties, ...children) {
   return made;
 }
 
-/** @type {(text: string, subject: string, action: () => Promise<unknown>) => HTMLElement} */
+/**
+ * A list closes up under the pointer, so the second click of a double click would act on the next entry.
+ * @type {(text: string, subject: string, action: () => Promise<unknown>) => HTMLElement}
+ */
 const button = (text, subject, action) =>
   element("button", { className: "quiet", ariaLabel: `${text} ${subject}`, onclick: (/** @type {MouseEvent} */ click) => click.detail < 2 && action().catch(report) }, text);
 

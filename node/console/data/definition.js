@@ -101,10 +101,11 @@ export function referrers({ database, short, described }) {
 export async function saveSchema(shown, { definition, lookups }) {
   const { database, short } = shown;
   const schemaOf = (/** @type {Table} */ { described }) => ({ lookups: described?.lookups, tables: described?.tables });
-  const { warnings } = await saveUnlessChanged(schemaOf(shown), {
+  const reply = await saveUnlessChanged(schemaOf(shown), {
     write: (old) => call("db/SetSchema", { database, lookups: lookups ?? old.lookups, tables: { ...old.tables, ...(definition && { [short]: definition }) }, if_schema: old }),
     read: () => describe(shown.name).then(schemaOf),
     changedParts: (old) => (definition ? own(old.tables, short) : old.lookups),
+    wanted: definition ?? lookups,
   });
-  return warnings;
+  return reply?.warnings ?? [];
 }

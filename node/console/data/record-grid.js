@@ -85,6 +85,7 @@ export function recordGrid(context, table, [name, id]) {
     async load({ query = "", near = "", ...rest }, signal) {
       isCurrent &&= Boolean(rest.cursor);
       // A cursor continues the query that it came from.
+      /** @type {Row} */
       const request = rest.cursor ? { ...shown, ...rest } : { ...rest, near: near.trim() || undefined, ...(await queryFor(query.trim(), signal)) };
       const [page, all] = await Promise.all([read(request, signal), call("db/Count", { table: table.name }, signal)]);
       const { query: condition, params } = request;

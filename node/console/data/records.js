@@ -194,6 +194,7 @@ async function write(endpoint, table, row, fields) {
  * @param {Table} table
  * @param {Row[]} rows
  * @param {Row} fields
+ * @returns {Promise<void>}
  */
 async function writeAll(table, rows, fields) {
   if (rows.length <= BATCH_MAX) return writeTogether(table, rows, fields);

@@ -79,7 +79,8 @@ async function workspace({ signal, path, caller }) {
 
   const chooser = select([...databases.map((name) => [name, name]), [STANDALONE, "Standalone tables"]], { value: chosen });
   chooser.onchange = () => location.assign(href("sql", chooser.value));
-  const query = form("card.stack", run,
+  // A query changes nothing, and the next one replaces it while it runs.
+  const query = form("card.stack", (values) => void run(values),
     field("Query", editor, "Press Ctrl+Enter to run it."),
     field("Parameters", input({ name: "params", placeholder: '{"year": 2026}' }), "A JSON object with the value of each `$name`."),
     h("div.row", h("button.primary", "Run"), status),

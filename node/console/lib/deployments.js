@@ -188,8 +188,9 @@ export function updater(stored, read, update) {
       read,
       changedParts: (item) => [
         Object.keys(settings).map((name) => Reflect.get(item, name)),
-        Object.keys(env_vars).map((name) => item.env_vars[name]),
+        Object.keys(env_vars).map((name) => item.env_vars[name] ?? ""),
       ],
+      wanted: [Object.values(settings), Object.values(env_vars)],
     });
     const kept = Object.entries({ ...shown.env_vars, ...env_vars }).filter(([, value]) => value);
     // The form still lacks what others have changed, so its version stays that of the rest of its values.

@@ -53,14 +53,17 @@ export function form(style, submit, ...children) {
  * item as long as the parts that the user has changed are still as they were shown.
  * @template Item, Reply
  * @param {Item} shown
- * @param {{ write: (item: Item) => Promise<Reply>, read: () => Promise<Item>, changedParts: (item: Item) => unknown }} steps
- * @returns {Promise<Reply>}
+ * @param {{ write: (item: Item) => Promise<Reply>, read: () => Promise<Item>, changedParts: (item: Item) => unknown, wanted: unknown }} steps
+ *   `wanted` is what those parts are after the write.
+ * @returns {Promise<Reply | undefined>}
  */
 export function saveUnlessChanged(shown, steps) {
   return steps.write(shown).catch(async (error) => {
     if (error.body?.reason !== "other_version") throw error;
     const current = await steps.read();
     const [before, after] = [shown, current].map((item) => JSON.stringify(steps.changedParts(item)));
+    // The answer to an earlier try may have been lost.
+    if (after !== before && after === JSON.stringify(steps.wanted)) return undefined;
     if (before !== after || JSON.stringify(shown) === JSON.stringify(current)) throw new Error(CHANGED_MEANWHILE);
     return saveUnlessChanged(current, steps);
   });

@@ -13,7 +13,7 @@ async function withPage(test) {
   const browser = await chromium.launch({ executablePath, args: ["--disable-gpu"] });
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] });
   const [errors, refusals] = [[], []];
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(Number(process.env.BROWSER_TIMEOUT_MS ?? 60_000));
   page.on("pageerror", (error) => errors.push(error.stack));
   page.on("console", (message) => {
     const said = `${message.text().match(/status of (\d+)/)?.[1] ?? message.text()} ${message.location().url}`;

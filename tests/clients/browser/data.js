@@ -454,7 +454,7 @@ async function deployingKeepsVariablesThatWereNotShown() {
     await page.goto(`${address}/#/${kind}s/my-${kind}`);
     await page.getByRole("heading", { name: `my-${kind}` }).waitFor();
     stored.env_vars.UNSEEN = "2";
-    for (const [text, sent] of [["NEW=3", { OLD: "", NEW: "3" }], ["", { OLD: "", NEW: "" }]]) {
+    for (const [text, sent] of [["NEW=3", { OLD: "", NEW: "3" }], ["", { NEW: "" }]]) {
       await type("Environment", text);
       const [request] = await Promise.all([page.waitForRequest(`**/${kind}/Update`), press("Deploy")]);
       assert.deepEqual(request.postDataJSON().env_vars, sent);

@@ -143,10 +143,11 @@ async function theSchemaIsEdited() {
   assert.deepEqual(await definition(), { ...TASKS, schema: { ...TASKS.schema, properties: { ...TASKS.schema.properties, title, team: {} } } });
 
   await page.getByRole("button", { name: "Remove due" }).waitFor({ state: "detached" });
+  refusals.push(/^409 .*db\/SetSchema/);
   await press("Edit as JSON");
   await api("db/ConfigureSearch", { table: "app/tasks", fields: ["title"] });
   await press("Save", modal());
-  await see("The schema has changed", modal());
+  await see("Somebody has changed this", modal());
   await confirm("Cancel");
 }
 
@@ -244,6 +245,7 @@ async function filesAreReadAsPeopleSaveThem() {
 }
 
 async function selectedRecordsAreChanged() {
+  refusals.push(/^409 .*db\/Transact/);
   await page.getByLabel("Query").fill("title contains 'Row 14'");
   await press("Apply");
   await row("Row 149").waitFor();

@@ -61,7 +61,7 @@ withPage(async (page, refusals) => {
   await button("Keep mine").click();
   await page.getByRole("alert").waitFor({ state: "detached" });
   await status("No changes");
-  assert.deepEqual((await db("Read", { orderBy: "created" })).records.map(({ title }) => title), ["Plum jam", "Oats", "Bread"]);
+  assert.deepEqual((await db("Read", { orderBy: "position" })).records.map(({ title }) => title), ["Plum jam", "Oats", "Bread"]);
   await button("Sign out").click();
   await button("Sign in").waitFor();
 });

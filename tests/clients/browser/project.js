@@ -65,11 +65,22 @@ withPage(async (page) => {
   await enter("bob@example.com", "Sign up");
   await add("Sleep");
   assert.equal(await page.getByRole("listitem").count(), 1);
-  await page.getByRole("button", { name: "Delete" }).click();
-  await page.getByRole("listitem").waitFor({ state: "detached" });
+  // A double click acts once, even if the first click's work has finished by then.
+  await page.getByLabel("New task").fill("Wake");
+  await page.getByRole("button", { name: "Add" }).dblclick();
+  await page.getByLabel("Wake").waitFor();
+  const { x, y } = await page.getByRole("button", { name: "Delete" }).first().boundingBox();
+  await page.mouse.click(x + 5, y + 5);
+  await page.getByLabel("Sleep").waitFor({ state: "detached" });
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await add("Eat");
+  assert.deepEqual(await page.locator("li label").allInnerTexts(), [" Wake", " Eat"]);
+  await page.getByLabel("New task").fill("A draft");
   await page.getByRole("button", { name: "Sign out" }).click();
   await enter("ada@example.com", "Sign in");
   await page.getByRole("checkbox", { checked: true }).waitFor();
+  assert.equal(await page.getByLabel("New task").inputValue(), "");
 
   await page.goto(`${address}/#/releases`);
   await page.getByLabel("Token").fill(token);

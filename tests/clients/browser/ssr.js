@@ -52,22 +52,27 @@ async function main() {
     cookie = cookieOf(clients[round]);
   }
 
+  // A server with another token does not send an id that has just been issued.
+  const other = request(cookie, {}, { token: (await admin.account.createPublishableToken({ scopes: ["user", "db"] })).secret });
+  assert.deepEqual([await texts(other), other.cookies], [["ann", "public"], []]);
+
   // An outage signs nobody out.
   const cutOff = request(due(cookie), {}, { fetch: () => Promise.reject(new Error("no route")), timeoutMs: 100 });
   await assert.rejects(cutOff.auth.verifiedUser(), { reason: "no_answer" });
   assert.deepEqual(cutOff.cookies, []);
 
   // A page never calls as a visitor because its server is slow, nor as the next user.
-  let failures = 2;
-  const page = new Commons({ ...settings, accessToken: async () => (failures-- > 0 ? "<h1>Bad gateway</h1>" : request(cookie).auth.accessToken()) });
+  const failures = ["<h1>Bad gateway</h1>", "", new Response(null, { status: 500 })];
+  const page = new Commons({ ...settings, accessToken: async () => failures.pop() ?? new Response(await request(cookie).auth.accessToken()) });
   assert.deepEqual(await texts(page), ["ann", "public"]);
   await signUp("bob");
   const [next, ended] = [request(cookie), cookie];
   await next.auth.signIn({ email: "bob@example.com", password });
   cookie = cookieOf(next);
   while (await texts(page).then(() => true, ({ code }) => assert.equal(code, 401)));
-  assert.deepEqual(await texts(page), ["bob", "public"]);
-  const late = request(ended);
+  await assert.rejects(texts(page), { reason: "signed_out" });
+  assert.equal(await request(ended).auth.verifiedUser(), null);
+  const late = request(due(ended));
   assert.deepEqual([await late.auth.verifiedUser(), late.cookies.map(({ maxAge }) => maxAge)], [null, [0]]);
 
   // Each visitor has their own limit of sign-ins.

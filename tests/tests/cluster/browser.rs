@@ -60,6 +60,13 @@ async fn the_console_edits_databases_and_explains_refusals() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_consoles_forms_and_lists_do_what_they_say() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    drive("operator", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn in_dev_mode_the_console_has_a_form_with_examples_for_every_endpoint() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
     drive("forms", &node, &[]).await?;

@@ -2,6 +2,8 @@
 
 mod syntax;
 
+pub use syntax::Variable;
+
 use node_command::connect::ConnectArgs;
 use node_command::failure::Failure;
 use node_command::output;
@@ -13,13 +15,22 @@ use std::path::Path;
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 pub async fn import(target: &ConnectArgs, path: &Path) -> Result<(), Failure> {
-    let refuse = |why: String| Failure::Usage(format!("{}: {why}. No secret was set", path.display()));
-    let variables = syntax::parse(&read(path).map_err(refuse)?).map_err(refuse)?;
+    let variables = variables(path)?;
     let client = target.connect().await?;
-    for variable in variables {
-        client.call_json("secret", "Set", &json!({ "key": variable.name, "value": variable.value })).await?;
+    for variable in &variables {
+        store(&client, variable).await?;
         output::line(&format!("set {}", variable.name));
     }
+    Ok(())
+}
+
+pub fn variables(path: &Path) -> Result<Vec<Variable>, Failure> {
+    let refuse = |why: String| Failure::Usage(format!("{}: {why}. No secret was set", path.display()));
+    syntax::parse(&read(path).map_err(refuse)?).map_err(refuse)
+}
+
+pub async fn store(client: &client::Client, variable: &Variable) -> Result<(), Failure> {
+    client.call_json("secret", "Set", &json!({ "key": variable.name, "value": variable.value })).await?;
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use crate::document::{Document, Map, Object, documents};
 use crate::error::{Error, Problem, Result};
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
@@ -175,6 +175,13 @@ impl File {
         self.root = Root::parse(root.into());
         let name = Some(PREVIEW).filter(|name| self.environments.contains_key(*name));
         self.in_environment(name)
+    }
+
+    /// Returns the keys of the secrets that the file names as `secret:KEY`, apart from those in its databases' texts.
+    pub fn secret_keys(&self) -> BTreeSet<String> {
+        let mut root = self.root.to_object();
+        root.shift_remove("databases");
+        super::secrets::all_named(&root).into_iter().collect()
     }
 
     /// Describes an invalid value at `path`, with a line number.

@@ -15,7 +15,7 @@ use service_support_common::preview::Previews;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The account of each preview that this account owns, by the preview's name.
+/// The name of each preview that this account owns, by the preview's account.
 static PREVIEWS: Table<String, String> = Table::new("previews").expiring();
 
 const LIFE_DEFAULT: Duration = Duration::from_secs(7 * 86_400);
@@ -30,21 +30,24 @@ pub fn declare(service: Service) -> Service {
 fn create(tx: &mut Tx, req: CreatePreviewRequest) -> Result<CreatePreviewResponse> {
     let action = Action::of(tx, &req, &req.by)?;
     live(tx)?;
-    let mut others = Vec::from_iter(tx.scan(&PREVIEWS).take(PREVIEWS_MAX)?.into_iter().map(|(name, _)| name));
-    others.retain(|name| *name != req.name);
-    if others.len() >= PREVIEWS_MAX {
-        let advice = format!("delete one of {}", others.join(", "));
+    let (all, earlier) = (tx.scan(&PREVIEWS).take(PREVIEWS_MAX + 1)?, accounts_of(tx, &req.name)?);
+    if all.len() >= PREVIEWS_MAX + earlier.len().min(1) {
+        let advice = format!("delete one of {}", Vec::from_iter(all.into_iter().map(|(_, name)| name)).join(", "));
         return Err(TOO_MANY_PREVIEWS.because(format!("the account has {PREVIEWS_MAX} previews: {advice}")));
     }
-    end_earlier(tx, &req.name, req.by)?;
     let account = format!("{}-{:08x}", stem(&req.name), tx.random() as u32);
     let expires = tx.now().plus(if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LIFE_DEFAULT });
-    tx.put_at_until(&PREVIEWS, &req.name, &account, expires)?;
+    tx.put_at_until(&PREVIEWS, &account, &req.name, expires)?;
     let mut random = [0; 20];
     tx.fill(&mut random);
     tx.keep_reply_until(tx.now().plus(registry::SECRET_KEPT));
     action.record(tx, &format!(" name={:?} preview={account}", req.name))?;
-    Ok(CreatePreviewResponse { secret: secret::mint(&account, &random), account, expires })
+    Ok(CreatePreviewResponse { secret: secret::mint(&account, &random), account, expires, earlier })
+}
+
+fn accounts_of(tx: &Tx, name: &str) -> Result<Vec<String>> {
+    let all = tx.scan(&PREVIEWS).take(PREVIEWS_MAX + 1)?;
+    Ok(all.into_iter().filter(|(_, own)| own == name).map(|(account, _)| account).collect())
 }
 
 /// Returns what an account's name can hold of a preview's name.
@@ -57,24 +60,19 @@ fn stem(name: &str) -> String {
 
 fn delete(tx: &mut Tx, req: DeletePreviewRequest) -> Result<Done> {
     let action = Action::of(tx, &req, &req.by)?;
-    if end_earlier(tx, &req.name, req.by)? {
-        action.record(tx, &format!(" name={:?}", req.name))?;
+    for account in accounts_of(tx, &req.name)? {
+        if req.preview.is_empty() || req.preview == account {
+            tx.delete_at(&PREVIEWS, &account)?;
+            tx.send(EndPreviewRequest { account, by: req.by.clone() })?.or_parked();
+        }
     }
-    Ok(Done {})
-}
-
-/// Has the preview of this name deleted, and returns whether there is one.
-fn end_earlier(tx: &mut Tx, name: &String, by: Option<Actor>) -> Result<bool> {
-    let Some(account) = tx.get_at(&PREVIEWS, name)? else { return Ok(false) };
-    tx.delete_at(&PREVIEWS, name)?;
-    tx.send(EndPreviewRequest { account, by })?.or_parked();
-    Ok(true)
+    action.record(tx, &format!(" name={:?} preview={}", req.name, req.preview)).map(|()| Done {})
 }
 
 /// Creates the account that a call of `CreatePreview` has chosen. A retry of that call runs this again.
 pub async fn open(inside: &dyn Dispatch, request: &[u8], reply: &[u8], deadline: Instant) -> Result<()> {
     let CreatePreviewRequest { account: owner, name, .. } = wire::endpoint::decode(request)?;
-    let CreatePreviewResponse { account, secret, expires } = wire::endpoint::decode(reply)?;
+    let CreatePreviewResponse { account, secret, expires, .. } = wire::endpoint::decode(reply)?;
     let description = format!("The preview {name} of {owner}");
     let quotas = ask(inside, &ReadRequest { account: owner }, deadline).await?.quotas;
     let request = OpenPreviewRequest { account, description, quotas, digest: secret::digest(&secret), expires };
@@ -130,7 +128,7 @@ mod tests {
     use crate::accounts::private::SnapshotRequest;
 
     fn preview(sandbox: &sdk::Sandbox, name: &str, ttl: i64) -> Result<String> {
-        let CreatePreviewResponse { account, secret, expires } =
+        let CreatePreviewResponse { account, secret, expires, .. } =
             sandbox.call(CreatePreviewRequest { account: "local".into(), name: name.into(), ttl, by: None })?;
         let request = OpenPreviewRequest { account, digest: secret::digest(&secret), expires, ..Default::default() };
         sandbox.call(request.clone())?;
@@ -142,15 +140,21 @@ mod tests {
     }
 
     #[test]
-    fn a_preview_ends_when_it_expires_is_replaced_or_is_deleted() {
+    fn a_preview_ends_when_it_expires_or_is_deleted() {
         let sandbox = sdk::Sandbox::new(crate::accounts::service());
         let accounts = [("Fix/Login_2", 0), ("short", 10), ("日本語", 0), ("Fix/Login_2", 0)]
             .map(|(name, ttl)| preview(&sandbox, name, ttl).unwrap());
         assert!(accounts[0].starts_with("fix-login-2-") && accounts[2].starts_with("preview-"), "{accounts:?}");
         let deleted = || accounts.each_ref().map(|account| is_deleted(&sandbox, account));
+        let delete = |name: &str, preview: &str| {
+            let (account, name, preview) = ("local".into(), name.into(), preview.into());
+            sandbox.call(DeletePreviewRequest { account, name, preview, by: None }).unwrap();
+        };
+        delete("Fix/Login_2", &accounts[0]);
+        delete("short", &accounts[3]);
         sandbox.advance(Duration::from_secs(9));
         assert_eq!(deleted(), [true, false, false, false]);
-        sandbox.call(DeletePreviewRequest { account: "local".into(), name: "日本語".into(), by: None }).unwrap();
+        delete("日本語", "");
         sandbox.advance(Duration::from_secs(1));
         assert_eq!(deleted(), [true, true, true, false]);
     }
@@ -162,6 +166,7 @@ mod tests {
         let error = preview(&sandbox, "more", 0).unwrap_err();
         assert!(error.is(&TOO_MANY_PREVIEWS) && error.detail.contains("pr-7"), "{error:?}");
         preview(&sandbox, "pr-7", 0).unwrap();
+        preview(&sandbox, "pr-7", 0).unwrap_err();
         sandbox.advance(Duration::from_secs(10));
         preview(&sandbox, "more", 0).unwrap();
     }

@@ -192,3 +192,54 @@ exports.anEditThatCannotBeQueuedIsReportedAndTakenBack = async ({ ann: { tab } }
   assert.match(errors.join("\n"), /NaN.*\n.*store\.attach/);
   assert.deepEqual(row, ["old", 1, 0]);
 };
+
+exports.anEqualValueOfSomebodyElseIsNotTakenForAnEarlierEdit = async ({ ann: { tab, proxy }, db, stored }) => {
+  proxy.cut();
+  await tab.evaluate(() => Promise.all(["both", "old"].map((a) => items.update("1", (item) => void (item.a = a)).isPersisted.promise)).then(() => {}));
+  await db("Update", { id: "1", record: { a: "both" } });
+  proxy.mend();
+  await sent(tab);
+  assert.deepEqual([await stored(), await refusals(tab)], [[{ id: "1", a: "both", b: "old" }], [["conflict", "update", "old", "both"]]]);
+};
+
+exports.laterEditsJoinARefusedCreation = async ({ ann: { tab, proxy }, db, stored }) => {
+  proxy.cut();
+  for (const id of ["corrected", "deleted"]) await insert(tab, { id, b: "x".repeat(21) });
+  await insert(tab, { id: "taken", a: "mine" });
+  await set(tab, { b: "short" }, "corrected");
+  await remove(tab, "deleted");
+  await set(tab, { b: "mine" }, "taken");
+  await db("Create", { record: { id: "taken", a: "theirs" } });
+  proxy.mend();
+  await sent(tab);
+  assert.deepEqual((await stored()).slice(1), [{ id: "corrected", b: "short" }, { id: "taken", a: "theirs" }]);
+  assert.deepEqual(await refusals(tab), [["conflict", "create", "mine", "theirs"]]);
+};
+
+exports.aRetryReplacesNoLaterEditAndTakesCorrections = async ({ ann: { tab, proxy }, db, stored }) => {
+  proxy.cut();
+  await set(tab, { a: "draft" });
+  await db("Update", { id: "1", record: { a: "theirs" } });
+  proxy.mend();
+  await Promise.all([sent(tab), shows(tab, "1", { a: "theirs" })]);
+  await set(tab, { a: "final" });
+  await sent(tab);
+  await tab.evaluate(() => store.refused[0].retry());
+  await sent(tab);
+  assert.deepEqual(await refusals(tab), [["conflict", "update", "draft", "final"]]);
+  await tab.evaluate(() => store.refused[0].retry({ a: "merged" }));
+  await sent(tab);
+  assert.deepEqual([await stored(), await refusals(tab)], [[{ id: "1", a: "merged", b: "old" }], []]);
+};
+
+exports.aHiddenRecordOrALongRateLimitIsReportedAndHoldsUpNothing = async ({ ann: { tab, proxy }, setSchema, database, stored }) => {
+  proxy.cut();
+  await remove(tab, "1");
+  for (const id of ["2", "3"]) await insert(tab, { id, a: "ann" });
+  await set(tab, { b: "later" }, "2");
+  await setSchema(database, { limits: { create: "1/h per user" }, rules: { read: "a == $user", create: "true", update: "true", delete: "true" } });
+  proxy.mend();
+  await sent(tab);
+  assert.deepEqual((await refusals(tab)).map(([reason, op]) => `${reason} ${op}`), ["conflict delete", "limit_reached create"]);
+  assert.deepEqual((await stored()).map(({ id, b }) => `${id} ${b}`), ["1 old", "2 later"]);
+};

@@ -92,13 +92,16 @@ function check(edits, refusals, changes, storedNotes) {
       return assert.equal(owner, user, `lost, or sent as somebody else: ${JSON.stringify(one)}`);
     }
     const ofRecord = changes.filter((change) => change.id === id);
-    const isOwn = ({ op, record, fields }) => (kind === "delete" ? op === "delete" : fields.some((name) => [record[name]].flat().slice(-1).some((own) => own === value || own?.name === `${value}.txt`)));
+    const isOwn = ({ op, record, fields }) => (kind === "delete" ? op === "delete" : fields.some((name) => [record[name]].flat().slice(op === "create" ? 0 : -1).some((own) => own === value || own?.name === `${value}.txt`)));
     const reported = refusals.filter((refusal) => refusal.user === user && refusal.id === id && isOwn(refusal));
     if (kind === "delete") {
-      // A record that somebody else has deleted, or that was never created, needs no report.
-      return assert.ok(reported.length || !ofRecord.length || ofRecord.some(({ op }) => op === "delete"), `lost: ${JSON.stringify(one)}`);
+      // A record that was never created needs no report.
+      return assert.ok(reported.length || !ofRecord.length || ofRecord.some((change) => change.op === "delete" && change.user === user), `lost: ${JSON.stringify(one)}`);
     }
     const applied = ofRecord.filter((change) => valuesOf(change.new).includes(value) && !valuesOf(change.old).includes(value));
+    // A later edit of the user's own replaces a value in a creation that was refused, and their deletion discards it.
+    const isOvertaken = !ofRecord.length && edits.slice(at + 1).some((later) => later.id === id && later.user === user);
+    if (isOvertaken) return;
     const isUncertain = reported.length === 1 && reported[0].reason === "unknown_outcome" && applied.length <= 1;
     assert.ok(isUncertain || applied.length + reported.length === 1, `not once: ${JSON.stringify({ one, applied, reported })}`);
     for (const change of applied) {

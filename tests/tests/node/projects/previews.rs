@@ -12,7 +12,7 @@ domains = ["shop.example"]
 file = "mode.js"
 env.MODE = "live"
 [environments.preview]
-functions.mode.env.MODE = "test"
+functions.mode.env.MODE = "secret:mode"
 "#;
 
 const SEED: &str = r#"export async function seed() {
@@ -41,13 +41,16 @@ async fn a_pipeline_makes_previews_that_send_nothing_and_cannot_reach_production
     production.write("site/index.html", "Shop")?;
     production.write("mode.js", "export default () => ({ mode: process.env.MODE })")?;
     production.write("seed.js", SEED)?;
-    assert_has(&production.refused("preview pr-1")?, &["account:preview"]);
+    production.write("test.env", "mode=test")?;
+    let preview = format!("preview --secrets {}", production.folder.join("test.env").display());
+    assert_has(&production.refused("preview pr-1")?, &["needs mode", "--secrets"]);
+    assert_has(&production.refused(&format!("{preview} pr-1"))?, &["account:preview"]);
     ensure!(production.call("account.CreateToken", json!({ "scopes": ["account:preview"] })).await.is_err());
 
     let pipeline = Project { http: node.caller().new_token("shop", &["account:preview"]).await?, ..production.clone() };
     ensure!(pipeline.call("db.ListDatabases", json!({})).await.is_err());
     let create = || -> Result<(Value, Project)> {
-        let printed: Value = serde_json::from_str(&pipeline.done("preview feature/Cart -o json")?)?;
+        let printed: Value = serde_json::from_str(&pipeline.done(&format!("{preview} feature/Cart -o json"))?)?;
         let http = Http { token: printed["token"].as_str().map(String::from), ..pipeline.http.clone() };
         Ok((printed, Project { http, ..pipeline.clone() }))
     };
@@ -61,17 +64,16 @@ async fn a_pipeline_makes_previews_that_send_nothing_and_cannot_reach_production
     provider.set_nonblocking(true)?;
     ensure!(provider.accept().is_err(), "the preview has called a provider");
     ensure!(production.call("db.Count", json!({ "table": "shop/items" })).await.is_err());
-    assert_has(&first.refused("preview nested")?, &["account:preview"]);
+    assert_has(&first.refused(&format!("{preview} nested"))?, &["account:preview"]);
 
     let (_, second) = create()?;
+    pipeline.write("seed.js", "export function seed() { throw new Error('no jam') }")?;
+    assert_has(&pipeline.refused(&format!("{preview} feature/Cart"))?, &["seed.js", "no jam", "an earlier one"]);
     assert_eq!(second.call("db.Count", json!({ "table": "shop/items" })).await?["count"], 1);
     pipeline.done("preview feature/Cart --delete")?;
     for preview in [first, second] {
         let is_closed = async || Ok(preview.call("db.Count", json!({ "table": "shop/items" })).await.err().map(drop));
         tests::wait::until("the preview's deletion", std::time::Duration::from_secs(60), is_closed).await?;
     }
-
-    pipeline.write("seed.js", "export function seed() { throw new Error('no jam') }")?;
-    assert_has(&pipeline.refused("preview broken")?, &["seed.js", "no jam"]);
     node.check_no_panic()
 }

@@ -9,7 +9,7 @@ use wire::{Reason, Rfc3339 as Time};
 /// The account has [`PREVIEWS_MAX`] previews.
 pub const TOO_MANY_PREVIEWS: Reason = Reason::conflict("too_many_previews");
 
-/// The most previews that an account can have at a time.
+/// The most previews that an account can have at a time. There can be one more while it replaces another.
 pub const PREVIEWS_MAX: usize = 20;
 /// The longest life of a preview.
 pub const PREVIEW_DAYS_MAX: i64 = 30;
@@ -17,7 +17,7 @@ pub const PREVIEW_DAYS_MAX: i64 = 30;
 const TTL: Bound = Bound::range(0, PREVIEW_DAYS_MAX * 86_400);
 
 /// Creates a preview, which is an empty account that expires and keeps its mail and text messages in the outbox. It gets
-/// the quotas of its owner. An earlier preview of this name is deleted. Needs the scope `account:preview`.
+/// the quotas of its owner. Earlier previews of this name stay until they are deleted or expire. Needs the scope `account:preview`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreatePreviewRequest {
@@ -43,9 +43,11 @@ pub struct CreatePreviewResponse {
     pub secret: String,
     /// When the preview is deleted.
     pub expires: Time,
+    /// The accounts of the earlier previews of this name.
+    pub earlier: Vec<String>,
 }
 
-/// Deletes a preview and its data, if it exists. Needs the scope `account:preview`.
+/// Deletes the previews of one name with their data, if there are any. Needs the scope `account:preview`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeletePreviewRequest {
@@ -55,6 +57,9 @@ pub struct DeletePreviewRequest {
     /// The preview's name.
     #[schemars(transform = GIVEN.on())]
     pub name: String,
+    /// The account of one preview of that name, to delete only that one.
+    #[schemars(transform = NAME.on())]
+    pub preview: String,
     /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }

@@ -97,6 +97,10 @@ pub fn drop_database(tx: &mut Tx, _: DropDatabaseRequest) -> Result<DropDatabase
     if tx.get(&DATABASE)?.is_none() && tx.get(&RESTORE)?.is_none() {
         return Err(catalog::no_database(tx));
     }
+    // Rows that cannot be read must not prevent their removal.
+    if let Ok(Some(schema)) = catalog::stored(tx) {
+        schema.tables.keys().try_for_each(|table| history::former_owners::erase_events(tx, &schema, table))?;
+    }
     files::remove_all(tx)?;
     tx.delete_all().map(|()| DropDatabaseResponse {})
 }

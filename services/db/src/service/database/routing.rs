@@ -5,7 +5,7 @@
 
 use super::conversion::guard;
 use super::events::{self, Events};
-use super::history::former_owners::has_owners;
+use super::history::former_owners::{self, has_owners};
 use super::integrity::{misfits, numbers};
 use super::rules::review;
 use super::schema::{Schema, TableSchema, catalog};
@@ -111,10 +111,7 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     let mut source = old.source.clone();
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);
-    // The erasure of an owner could not find these events afterwards.
-    if old.tables.get(&name).is_some_and(|table| has_owners(table) || table.ids_are_users) {
-        events::erase_all(tx, &old, &name)?;
-    }
+    former_owners::erase_events(tx, &old, &name)?;
     tx.section(&name).delete_all()?;
     numbers::forget(tx, &name);
     if old.source.with_files.contains(&name) {

@@ -272,10 +272,13 @@ fn dropping_a_table_erases_its_events_if_its_records_have_owners() {
     let owned = chain(json!({"topic": "news"}));
     let mut unowned = owned.clone();
     unowned["checks"] = json!({"topic": "news"});
-    for (tables, secrets) in [(owned, 0), (unowned, 1)] {
+    for (tables, drops_database, secrets) in [(owned.clone(), false, 0), (owned, true, 0), (unowned, false, 1)] {
         let s = with_tables(tables.clone());
         write(&s, [create("checks", "k", json!({"text": "Secret"}))]);
-        s.ask::<DropTableRequest>(json!({"table": "app/checks"})).unwrap();
+        match drops_database {
+            true => drop(s.ask::<DropDatabaseRequest>(json!({"database": "app"})).unwrap()),
+            false => drop(s.ask::<DropTableRequest>(json!({"table": "app/checks"})).unwrap()),
+        }
         set_schema(&s, json!({"tables": tables})).unwrap();
         write(&s, [create("checks", "k", json!({"text": "Public"}))]);
         assert_eq!(secret_and_public_events(&s), [secrets, 1]);

@@ -81,6 +81,12 @@ pub fn outlast(
     }
 }
 
+/// Erases the events of a table that is being dropped, if the erasure of an owner or a user would have had to find them.
+pub fn erase_events(tx: &mut Tx, schema: &Schema, table: &str) -> Result<()> {
+    let is_owned = schema.tables.get(table).is_some_and(|table| has_owners(table) || table.ids_are_users);
+    if is_owned { events::erase_all(tx, schema, table) } else { Ok(()) }
+}
+
 /// Returns whether the records of a table are deleted, and erased, with other records.
 pub fn has_owners(table: &TableSchema) -> bool {
     table.references.values().any(|to| to.on_delete == OnDelete::Cascade)
