@@ -64,7 +64,7 @@ fn each_property_selects_its_endpoints() {
         (Subject("name"), "function.Call workflow.Start workflow.Signal"),
         (Subject("class"), "actor.Call actor.Send"),
         (Subject("database"), "db.Transact db.Sql"),
-        (ReplyKeptFor(600), "account.CreateToken account.CreatePublishableToken"),
+        (ReplyKeptFor(600), "account.CreateToken account.CreatePublishableToken account.CreatePreview"),
         (ReplyKeptFor(3600), "otp.Enroll"),
         (ReplyExpires, "otp.Generate otp.Send"),
     ];
@@ -103,7 +103,8 @@ fn the_same_endpoints_need_admin_or_no_scope() {
     assert_eq!(names(open), words("account.Whoami package.Describe"));
     let held = Vec::from_iter(words("* account package"));
     let closed = all.iter().filter(|endpoint| scope::allow(&held, endpoint).is_err());
-    let expected = "account.Create account.Update account.List account.Delete account.Audit user.ExportPasswords";
+    let expected = "account.Create account.Update account.List account.Delete account.Audit user.ExportPasswords \
+        account.CreatePreview account.DeletePreview";
     assert_eq!(names(closed), words(expected));
 }
 

@@ -29,7 +29,8 @@ const OPEN: &[(&str, &str)] = &[
 ];
 /// Endpoints of the node itself that need no `admin` scope.
 const NODE_ENDPOINTS: &str = "account/Whoami account/Read account/CreateToken account/CreatePublishableToken \
-    account/ListTokens account/RevokeToken account/Usage account/RecentCalls account/ReadTrace _/Outcome _/Metrics";
+    account/ListTokens account/RevokeToken account/Usage account/RecentCalls account/ReadTrace _/Outcome _/Metrics \
+    account/CreatePreview account/DeletePreview";
 
 /// This text is in all of the victim's data.
 const SECRET: &str = "canary";
