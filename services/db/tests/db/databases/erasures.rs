@@ -251,7 +251,7 @@ fn an_erasure_reaches_a_cycle_that_a_large_cascade_has_deleted() {
             &s,
             [create("customers", "c", json!({})), first, create("jobs", "2", json!({"twin": "1", "text": "Secret"}))],
         );
-        write(&s, (0..20).map(|at| create("checks", &at.to_string(), json!({"job": "2"}))));
+        write(&s, (0..20).map(|at| create("checks", at, json!({"job": "2"}))));
         s.ask::<DeleteWhereRequest>(json!({"table": "app/jobs", "query": "id == '2'"})).unwrap();
         settle(&s);
         erase(&s, "customers", "c");
