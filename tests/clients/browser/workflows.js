@@ -87,7 +87,7 @@ withPage(async (page, refusals) => {
   await press("Upgrade");
   await press("Upgrade", page.getByRole("dialog"));
   await see('does not reach the step "charge"');
-  await confirm("Done");
+  await confirm("Cancel");
   await press("Cancel and undo");
   await confirm("Cancel and undo");
   await row(/delivered.*the run was cancelled/);
