@@ -76,9 +76,12 @@ async function main() {
   assert.deepEqual([await late.auth.verifiedUser(), late.cookies.map(({ maxAge }) => maxAge)], [null, [0]]);
 
   // Each visitor has their own limit of sign-ins.
-  const wrong = (address) => forRequest({ ...settings, timeoutMs: 1000 }, { headers: new Headers(), address }).auth.signIn({}).catch(({ code }) => code);
-  while ((await wrong("192.0.2.1")) !== 429);
-  assert.equal(await wrong("192.0.2.2"), 400);
+  const limit = JSON.stringify({ key: "end_users.sign_ins_per_minute", value: "1" });
+  assert.ok((await fetch(`${url}/v1/_/SetSetting`, { method: "POST", body: limit, headers: { Authorization: `Bearer ${token}` } })).ok);
+  const signIn = (address) => forRequest(settings, { headers: new Headers(), address }).auth.signIn({ email: "ann@example.com", password }).then(() => 200, ({ code }) => code);
+  const codes = [];
+  while (codes.length < 20 && codes.at(-1) !== 429) codes.push(await signIn("192.0.2.1"));
+  assert.deepEqual([codes.at(-1), await signIn("192.0.2.2")], [429, 200]);
 }
 
 main().catch((error) => {
