@@ -10,6 +10,7 @@ folder = "site"
 domains = ["shop.example"]
 [functions.mode]
 file = "mode.js"
+private = true
 env.MODE = "live"
 [environments.preview]
 functions.mode.env.MODE = "secret:mode"
